@@ -268,6 +268,11 @@
       </dependency>
       <dependency>
         <groupId>org.apache.pekko</groupId>
+        <artifactId>pekko-cluster-sharding_2.13</artifactId>
+        <version>${pekko.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.pekko</groupId>
         <artifactId>pekko-protobuf-v3_2.13</artifactId>
         <version>${pekko.version}</version>
       </dependency>

@@ -44,6 +44,18 @@
     <!-- The rivals of `kaiku bench bus`, `durable` and `rpc`. Their scope keeps them out of the launcher's class path and of releases. -->
     <dependency>
       <groupId>org.apache.pekko</groupId>
+      <artifactId>pekko-cluster-sharding_2.13</artifactId>
+      <scope>provided</scope>
+      <exclusions>
+        <!-- It is needed only to remember entities on disk. -->
+        <exclusion>
+          <groupId>org.lmdbjava</groupId>
+          <artifactId>lmdbjava</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-cluster-tools_2.13</artifactId>
       <scope>provided</scope>
     </dependency>
@@ -118,7 +130,8 @@
             </goals>
             <configuration>
               <includeArtifactIds>
-                jnats,pekko-cluster-tools_2.13,grpc-api,grpc-core,grpc-netty-shaded,grpc-stub,grpc-util,guava,failureaccess,perfmark-api
+                jnats,pekko-cluster-tools_2.13,pekko-cluster-sharding_2.13,pekko-distributed-data_2.13,pekko-persistence_2.13,
+                grpc-api,grpc-core,grpc-netty-shaded,grpc-stub,grpc-util,guava,failureaccess,perfmark-api
               </includeArtifactIds>
               <stripVersion>true</stripVersion>
               <overWriteReleases>true</overWriteReleases>

@@ -57,6 +57,15 @@ final class BusClassPath {
         .collect(Collectors.joining(File.pathSeparator));
   }
 
+  /** Returns the class path for the workers of Pekko Cluster Sharding. */
+  static String withSharding() {
+    return Stream.concat(
+            Stream.of(of(BusSystem.PEKKO, false)),
+            Stream.of("cluster-sharding", "distributed-data", "persistence")
+                .flatMap(name -> rival("org.apache.pekko", "pekko-" + name + "_2.13")))
+        .collect(Collectors.joining(File.pathSeparator));
+  }
+
   /** Returns the class path for the workers of grpc-java. */
   static String withGrpc() {
     Stream<String> rival =

@@ -23,7 +23,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Compares request/reply with NATS and with grpc-java. */
+/** Compares request/reply with NATS and grpc-java, and entities with Pekko Cluster Sharding. */
 @Command(
     name = "rpc",
     description =
@@ -33,6 +33,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
 
   private static final String KAIKU = "kaiku";
 
+  private static final String UNKEYED = "unkeyed";
   private static final int MAX_IN_FLIGHT = 16_384;
 
   private static final List<Metric> METRICS = List.of(RATE, BusWorkload.P50, BusWorkload.P99);
@@ -40,7 +41,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
   @Option(
       names = "--against",
       split = ",",
-      paramLabel = "nats,grpc",
+      paramLabel = "nats,grpc,pekko",
       description = "Also measure these systems, with TLS. NATS is built with Go on first use.")
   private List<String> against = new ArrayList<>();
 
@@ -92,6 +93,14 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
               + " and an observer.")
   private boolean border;
 
+  @Option(
+      names = "--entities",
+      paramLabel = "N",
+      description =
+          "Call this many entities on three replicas in turn, up to 100000, and then the same"
+              + " replicas without keys. The only rival is pekko, with Cluster Sharding.")
+  private int entities;
+
   @Mixin private final ObserverOption observer = new ObserverOption();
   @Mixin private final Runner runner = new Runner();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
@@ -121,17 +130,31 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     OptionChecks.require(spec, !border || roundTripMs > 0, "--border needs --round-trip-ms");
     OptionChecks.require(
         spec, !border || !against.contains("grpc"), "with --border, the only rival is nats");
-    observer.validate(spec, !against.isEmpty() || border, seconds);
+    OptionChecks.check(spec, "--entities", entities, 0, 100_000);
+    OptionChecks.require(
+        spec, entities == 0 || roundTripMs == 0, "--entities excludes --round-trip-ms");
+    observer.validate(spec, !against.isEmpty() || border || entities > 0, seconds);
     Map<String, String> classPaths = new LinkedHashMap<>();
-    classPaths.put(KAIKU, BusClassPath.of(BusSystem.KAIKU, false));
+    String classPath = BusClassPath.of(BusSystem.KAIKU, false);
+    // The keeper of the entities has a data directory.
+    classPaths.put(
+        KAIKU, entities > 0 ? BusClassPath.withLibrary(classPath, "h2-mvstore") : classPath);
+    if (entities > 0) {
+      classPaths.put(UNKEYED, classPaths.get(KAIKU));
+    }
+    List<String> rivals = entities > 0 ? List.of("pekko") : List.of("nats", "grpc");
     for (String rival : against) {
       OptionChecks.require(
           spec,
-          rival.equals("nats") || rival.equals("grpc"),
-          "--against accepts nats, grpc, not " + rival);
+          rivals.contains(rival),
+          "--against accepts nats, grpc, or pekko with --entities, not " + rival);
       classPaths.put(
           rival,
-          rival.equals("nats") ? BusClassPath.of(BusSystem.NATS, false) : BusClassPath.withGrpc());
+          switch (rival) {
+            case "nats" -> BusClassPath.of(BusSystem.NATS, false);
+            case "grpc" -> BusClassPath.withGrpc();
+            default -> BusClassPath.withSharding();
+          });
     }
     if (against.contains("nats")) {
       NatsServer.build();
@@ -151,7 +174,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
     try {
       for (var system : classPaths.entrySet()) {
         System.err.println("kaiku: measuring " + system.getKey());
-        var run = new RpcRun(system.getKey(), bytes, credentials);
+        var run = new RpcRun(system.getKey(), bytes, entities, credentials);
         runs.add(run);
         if (border) {
           run.startClosed(system.getValue(), roundTripMs);
@@ -202,6 +225,7 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
             .put("bytes", bytes)
             .put("roundTripMs", roundTripMs)
             .put("border", border)
+            .put("entities", entities)
             .put("seconds", seconds)
             .put("warmUpSeconds", warmUpS)
             .put("figures", table.rows().stream().map(this::json).toList());

@@ -24,9 +24,10 @@ final class RpcRun implements AutoCloseable {
   final String system;
 
   private final int bytes;
+  private final int entities;
   private final TlsCredentials credentials;
 
-  /** The server, followed by the client. */
+  /** The servers, followed by the client. */
   private final List<WorkerProcess> workers = new ArrayList<>();
 
   private @Nullable NatsServer broker;
@@ -35,7 +36,8 @@ final class RpcRun implements AutoCloseable {
   private JsonNode latest = MissingNode.getInstance();
   private long calls;
 
-  RpcRun(String system, int bytes, TlsCredentials credentials) {
+  RpcRun(String system, int bytes, int entities, TlsCredentials credentials) {
+    this.entities = entities;
     this.system = system;
     this.bytes = bytes;
     this.credentials = credentials;
@@ -46,6 +48,9 @@ final class RpcRun implements AutoCloseable {
     broker = system.equals("nats") ? new NatsServer(credentials) : null;
     start(jvmOptions, "server", broker == null ? "" : broker.url(), "");
     String address = workers.getFirst().ready().path("address").asText();
+    while (entities > 0 && workers.size() < RpcWorker.REPLICAS) {
+      start(jvmOptions, "server", address, "");
+    }
     start(
         jvmOptions,
         "client",
@@ -141,6 +146,7 @@ final class RpcRun implements AutoCloseable {
                 role,
                 address,
                 credentials.directory().toString(),
-                dataCentre)));
+                dataCentre,
+                Integer.toString(entities))));
   }
 }

@@ -29,6 +29,21 @@ class RpcBenchmarkTest {
   }
 
   @Test
+  void entitiesAnswerEveryCall(@TempDir Path directory) throws IOException {
+    String command =
+        "bench rpc --runs 1 --entities 1000 --against pekko --in-flight 8 --seconds 1 --warm-up 1"
+            + " --json";
+
+    try (var bench = new LabProcess(directory, command.split(" "))) {
+      JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
+
+      for (String system : List.of("kaiku", "unkeyed", "pekko")) {
+        assertThat(figures.findValues(system)).hasSize(3).allMatch(value -> value.asLong() > 0);
+      }
+    }
+  }
+
+  @Test
   void measuresTheCostOfOpenTelemetry(@TempDir Path directory) throws IOException {
     String command =
         "bench rpc --runs 1 --observer opentelemetry --in-flight 8 --seconds 2 --warm-up 1 --json";

@@ -1,23 +1,18 @@
 package io.kaiku.lab.bench.bus;
 
-import com.typesafe.config.Config;
-import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.peer.CommandFutures;
 import java.util.List;
-import java.util.Map;
 import org.apache.pekko.actor.AbstractActor;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.ActorSystem;
-import org.apache.pekko.actor.AddressFromURIString;
 import org.apache.pekko.actor.Props;
-import org.apache.pekko.cluster.Cluster;
 import org.apache.pekko.cluster.pubsub.DistributedPubSub;
 import org.apache.pekko.cluster.pubsub.DistributedPubSubMediator;
 import org.eclipse.jetty.server.Handler;
 
 /** A member of a Pekko cluster that uses Distributed Publish Subscribe over Artery with TLS. */
 final class PekkoClient implements BusClient {
-  private static final String SSL = "pekko.remote.artery.ssl.config-ssl-engine.";
+
   private static final long TIMEOUT_S = 30;
 
   private final ActorSystem system;
@@ -43,25 +38,13 @@ final class PekkoClient implements BusClient {
   /** Starts a member. The seed is empty for the first one. */
   PekkoClient(String seed, TlsCredentials credentials, List<String> topics) {
     this.topics = topics;
-    String keyStore = credentials.keyStore().toString();
-    Config keys =
-        ConfigFactory.parseMap(
-            Map.of(
-                SSL + "key-store", keyStore,
-                SSL + "trust-store", keyStore,
-                SSL + "key-password", TlsCredentials.PASSWORD,
-                SSL + "key-store-password", TlsCredentials.PASSWORD,
-                SSL + "trust-store-password", TlsCredentials.PASSWORD));
-    Config settings = ConfigFactory.parseResources(PekkoClient.class, "pekko.conf");
-    system = ActorSystem.create("bench", ConfigFactory.load(keys.withFallback(settings)));
+    system = PekkoMember.start(seed, credentials, "");
     mediator = DistributedPubSub.get(system).mediator();
-    Cluster.get(system)
-        .joinSeedNodes(List.of(AddressFromURIString.parse(seed.isEmpty() ? address() : seed)));
   }
 
   @Override
   public String address() {
-    return Cluster.get(system).selfAddress().toString();
+    return PekkoMember.addressOf(system);
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.kaiku.lab.bench.rpc;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -9,6 +10,11 @@ import java.util.function.Function;
  */
 interface EchoService {
   String NAME = "echo";
+
+  /** Returns the entity for a request, which starts with its number. */
+  static String keyOf(byte[] request, int entities) {
+    return "entity-" + ByteBuffer.wrap(request).getLong() % entities;
+  }
 
   /** Starts the server, and returns the address for clients. */
   String serve() throws IOException;

@@ -17,14 +17,17 @@ import java.util.function.Function;
  * and seconds, and responds with one line of JSON. Both exit when stdin closes.
  */
 public final class RpcWorker {
+  /** The number of servers that share entities. */
+  public static final int REPLICAS = 3;
+
   private static final int GRACE_S = 30;
 
   private RpcWorker() {}
 
   /**
    * Runs a worker. The arguments are the system, {@code server} or {@code client}, the address of
-   * the server, border node or broker, the directory of the {@link TlsCredentials}, and the data
-   * centre or an empty string.
+   * the server, border node or broker, the directory of the {@link TlsCredentials}, the data centre
+   * or an empty string, and the number of entities or 0.
    */
   public static void main(String[] arguments) {
     WorkerLoop.runAndExit(() -> serve(arguments));
@@ -37,6 +40,7 @@ public final class RpcWorker {
             arguments[2],
             arguments[4],
             arguments[1].equals("client"),
+            Integer.parseInt(arguments[5]),
             new TlsCredentials(Path.of(arguments[3])));
     JsonFields ready = JsonFields.event("ready");
     if (arguments[1].equals("server")) {
@@ -53,12 +57,18 @@ public final class RpcWorker {
       String address,
       String dataCentre,
       boolean isClient,
+      int entities,
       TlsCredentials credentials)
       throws IOException, GeneralSecurityException, InterruptedException {
     return switch (system) {
       case "nats" -> new NatsEcho(address, credentials);
       case "grpc" -> new GrpcEcho(credentials);
-      default -> new KaikuEcho(address, dataCentre, isClient);
+      case "pekko" -> new ShardingEcho(address, credentials, entities, isClient);
+      case "unkeyed" -> new EntityEcho(address, credentials.directory(), 0);
+      default ->
+          entities > 0
+              ? new EntityEcho(address, credentials.directory(), entities)
+              : new KaikuEcho(address, dataCentre, isClient);
     };
   }
 
