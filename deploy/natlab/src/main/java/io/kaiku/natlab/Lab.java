@@ -49,6 +49,7 @@ import picocli.CommandLine.Command;
       DurableCase.class,
       SitesCase.class,
       ReplicatedCase.class,
+      OwnersCase.class,
       LongLinkCases.Throughput.class,
       LongLinkCases.Sharing.class,
       LongLinkCases.StalledNeighbours.class,

@@ -14,9 +14,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The processes of {@link ReplicatedCase}. Each site has one border node, a process for each
- * keeper, and one for its services, which is named like the site. The second node of a site is left
- * to a {@link SourceProcess}.
+ * The processes of {@link ReplicatedCase} and {@link OwnersCase}. Each site has one border node, a
+ * process for each keeper, and one for its services, which is named like the site. The second node
+ * of a site is left to a {@link SourceProcess}.
  */
 final class ReplicatedCluster extends WorkerCluster<String> {
   final SiteNetwork network;
@@ -45,8 +45,7 @@ final class ReplicatedCluster extends WorkerCluster<String> {
   }
 
   private void startProcesses() {
-    network.sites.forEach(site -> nodes.start(borderOf(site)));
-    nodes.awaitStarted();
+    startBorders();
     List<String> all = new ArrayList<>(network.sites);
     for (String site : network.sites) {
 
@@ -109,6 +108,23 @@ final class ReplicatedCluster extends WorkerCluster<String> {
         keeper,
         ReplicatedKeeper.class,
         busOf(site, portOffset, directory.resolve(keeper), settings));
+  }
+
+  /** Starts the border nodes, and waits for them. */
+  void startBorders() {
+    network.sites.forEach(site -> nodes.start(borderOf(site)));
+    nodes.awaitStarted();
+  }
+
+  /** Starts a process with one bus in the site with which its name begins, and waits for it. */
+  void startService(String name, Class<?> main, List<String> jvmOptions) {
+    String site = name.substring(0, name.indexOf('-'));
+    int portOffset = SiteProcess.SERVICES + keepersPerSite + processes().size();
+    launch(
+        name,
+        Lab.javaCommand(network.servicesIn(site).namespace(), jvmOptions, main),
+        busOf(site, portOffset, null, nodes.trustOf("service")));
+    awaitStarted(List.of(name));
   }
 
   /** Starts a NATS server for a site, and returns the name of its process. */

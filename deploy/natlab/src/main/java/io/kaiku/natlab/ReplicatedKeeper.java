@@ -8,7 +8,7 @@ import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.internal.spi.KeeperGroups;
 import java.util.List;
 
-/** A keeper of {@link ReplicatedCase}, which also manages its group and the topics. */
+/** A keeper of a {@link ReplicatedCluster}, which also manages its group and the topics. */
 public final class ReplicatedKeeper implements Workload {
   private final Worker worker;
   private final EventBus bus;
@@ -35,6 +35,13 @@ public final class ReplicatedKeeper implements Workload {
       case "found" -> worker.put("members", groups.found(arguments, "").members().size());
       case "health" -> worker.put("healthy", groups.status(bus.id()).getFirst().isHealthy());
       case "declare" -> declare(arguments.getFirst(), arguments.subList(1, arguments.size()));
+      case "tables" ->
+          arguments.forEach(
+              name ->
+                  bus.catalogue()
+                      .declare(TopicDefinition.table(name))
+                      .toCompletableFuture()
+                      .join());
       case "force-sites" -> groups.forceSites(ReplicatedService.TOPIC, arguments);
       default -> throw new IllegalArgumentException("unknown command " + command);
     }
