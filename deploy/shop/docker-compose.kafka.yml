@@ -15,6 +15,7 @@ x-broker: &broker
 
 x-on-kafka: &on-kafka
   KAIKU_BUS_SETTINGS_DURABLE_TOPICS_ORDERS_KAFKA_BOOTSTRAPSERVERS: kafka-eu:9092,kafka-us:9092,kafka-ap:9092
+  SHOP_CHECKOUT: "false" # entities, timers and leaders need keepers
 
 services:
   orders: {environment: {<<: *on-kafka, KAIKU_BUS_DURABLE_DECLARE: orders}}

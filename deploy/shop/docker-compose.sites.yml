@@ -18,6 +18,7 @@ x-environment: &environment
   KAIKU_BUS_LISTEN: 0.0.0.0:4001
   KAIKU_BUS_TICKET_FILE: /ticket/ticket
   KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
+  SHOP_CHECKOUT: "false" # baskets and timers would have one home site, without which the other could take no order
 
 x-eu: &eu {KAIKU_BUS_DATA_CENTRE: eu, KAIKU_BUS_SEEDS: "border-eu:4001"}
 x-us: &us {KAIKU_BUS_DATA_CENTRE: us, KAIKU_BUS_SEEDS: "border-us:4001"}
@@ -43,7 +44,7 @@ services:
   keeper-us: {environment: {SHOP_KEEPERS: us, KAIKU_BUS_DURABLE_KEEP: ""}}
   keeper-keys: {command: ["echo shop.data=/data/events > keeper.properties"]}
 
-  orders: {depends_on: *after-topics}
+  orders: {depends_on: *after-topics, environment: {SHOP_CHECKOUT: "false"}}
   orders-us:
     <<: *service
     build:
@@ -55,7 +56,7 @@ services:
     networks: [us, public-us]
     ports: ["127.0.0.1:${SHOP_US_PORT}:8080"]
 
-  billing-eu: &billing {depends_on: *after-topics, environment: {SPRING_PROFILES_ACTIVE: sites}}
+  billing-eu: &billing {depends_on: *after-topics, environment: {SPRING_PROFILES_ACTIVE: sites, SHOP_CHECKOUT: "false"}}
   billing-us: *billing
 
   # A call goes to the inventory of the caller's site, so each site sells its own stock.

@@ -19,6 +19,7 @@ x-environment: &environment
   KAIKU_BUS_LISTEN: 0.0.0.0:4001
   KAIKU_BUS_TICKET_FILE: /ticket/ticket
   KAIKU_BUS_SETTINGS_TRUST_POLICYFILE: /policy/policy.pem
+  SHOP_DECIDEDIN: "" # the keepers span the data centres
 
 # A service needs only the label of its data centre, and a seed there.
 x-eu: &eu {KAIKU_BUS_DATA_CENTRE: eu, KAIKU_BUS_SEEDS: "border-eu:4001"}
@@ -91,7 +92,7 @@ services:
       context: orders
       dockerfile: ../Dockerfile
       args: {BASE: "${SHOP_BASE}", JAR: "${SHOP_JARS}/orders.jar"}
-    environment: {<<: [*environment, *eu]}
+    environment: {<<: [*environment, *eu], SHOP_PAYMENTTIME: "${SHOP_PAYMENT_TIME}"}
     volumes: ["ticket-orders:/ticket:ro", "policy:/policy:ro"]
     networks: [eu, public]
     ports: ["127.0.0.1:${SHOP_PORT}:8080"]

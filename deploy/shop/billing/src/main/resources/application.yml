@@ -5,6 +5,8 @@ server:
   address: 127.0.0.1
   port: 0
 
+shop.decided-in: eu # the site of the only keeper; empty for a group that spans several
+
 kaiku:
   bus:
     network: shop

@@ -5,6 +5,8 @@ server:
   address: 127.0.0.1
   port: 8080
 
+shop.payment-time: 15m
+
 kaiku:
   bus:
     network: shop

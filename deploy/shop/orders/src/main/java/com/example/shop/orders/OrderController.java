@@ -3,9 +3,9 @@ package com.example.shop.orders;
 import com.example.shop.api.Inventory;
 import com.example.shop.api.Order;
 import io.kaiku.spring.KaikuTemplate;
-import io.kaiku.streams.CallException;
 import io.kaiku.streams.DurableException;
 import io.kaiku.streams.bus.Meta;
+import java.util.Optional;
 import java.util.UUID;
 import org.springframework.http.HttpStatus;
 import org.springframework.http.ProblemDetail;
@@ -27,8 +27,10 @@ class OrderController {
 
   private final Inventory inventory;
   private final KaikuTemplate kaiku;
+  private final Optional<CheckoutController> checkout;
 
-  OrderController(Inventory inventory, KaikuTemplate kaiku) {
+  OrderController(Inventory inventory, KaikuTemplate kaiku, Optional<CheckoutController> checkout) {
+    this.checkout = checkout;
     this.inventory = inventory;
     this.kaiku = kaiku;
   }
@@ -38,6 +40,7 @@ class OrderController {
   Order place(@RequestBody OrderForm form) {
     long cents = inventory.reserve(form.sku(), form.quantity());
     Order order = new Order(UUID.randomUUID().toString(), form.sku(), form.quantity(), cents);
+    checkout.ifPresent(payments -> payments.awaitPayment(order));
     kaiku.publishDurably(Order.TOPIC, order, Meta.key(order.id())).toCompletableFuture().join();
     return order;
   }
@@ -45,18 +48,6 @@ class OrderController {
   @GetMapping("/stock/{sku}")
   int stock(@PathVariable String sku) {
     return inventory.available(sku);
-  }
-
-  @ExceptionHandler
-  ProblemDetail inventoryFailed(CallException failure) {
-    HttpStatus status =
-        switch (failure.code()) {
-          case INVALID_ARGUMENT -> HttpStatus.BAD_REQUEST;
-          case NOT_FOUND -> HttpStatus.NOT_FOUND;
-          case FAILED_PRECONDITION -> HttpStatus.CONFLICT;
-          default -> HttpStatus.SERVICE_UNAVAILABLE;
-        };
-    return ProblemDetail.forStatusAndDetail(status, failure.description());
   }
 
   @ExceptionHandler

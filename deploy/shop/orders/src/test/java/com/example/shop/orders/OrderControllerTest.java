@@ -6,9 +6,12 @@ import static org.mockito.Mockito.when;
 
 import com.example.shop.api.Inventory;
 import com.example.shop.api.Order;
+import com.example.shop.api.Outcome;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Message;
+import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.testkit.Inbox;
 import io.kaiku.testkit.TestNetwork;
@@ -42,6 +45,20 @@ class OrderControllerTest {
     }
   }
 
+  /** In the shop, the billing service declares these. */
+  @TestConfiguration
+  static class Tables {
+    @Bean
+    TopicDefinition unpaid() {
+      return TopicDefinition.table(Outcome.TIMERS);
+    }
+
+    @Bean
+    TopicDefinition outcomes() {
+      return TopicDefinition.table(Outcome.TABLE);
+    }
+  }
+
   private final Inventory inventory = mock(Inventory.class);
   private final TestNetwork network;
   private final MockMvcTester http;
@@ -72,9 +89,27 @@ class OrderControllerTest {
     var topic = network.bus("others").topic(Order.TOPIC, Codec.json(Order.class));
     var unused = topic.durable().consumer("test").start(orders);
     Message<Order> published = orders.take();
+    while (published.value().cents() != 900) { // another test has placed it
+      published = orders.take();
+    }
     assertThat(published.value()).isEqualTo(new Order(published.key(), "tea", 2, 900));
     assertThat(response).hasStatus(HttpStatus.CREATED).bodyText().contains(published.key());
     assertThat(http.get().uri("/actuator/metrics/kaiku.rpc.client")).bodyText().contains("reserve");
+  }
+
+  @Test
+  void aPaymentCancelsTheTimerOfItsOrder() {
+    var unpaid = network.bus("others").timers(Outcome.TIMERS, Codec.json(Order.class));
+    String id =
+        Codec.json(Order.class)
+            .decode(Bytes.wrap(orderTea().getResponse().getContentAsByteArray()))
+            .id();
+    assertThat(unpaid.get(id).toCompletableFuture().join()).isPresent();
+
+    assertThat(http.post().uri("/orders/{id}/payment", id)).bodyText().isEqualTo("\"PAID\"");
+
+    assertThat(unpaid.get(id).toCompletableFuture().join()).isEmpty();
+    assertThat(http.post().uri("/orders/unknown/payment")).hasStatus(HttpStatus.NOT_FOUND);
   }
 
   @Test
