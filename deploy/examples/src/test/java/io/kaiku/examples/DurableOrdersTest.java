@@ -29,6 +29,14 @@ class DurableOrdersTest {
         .contains("tea costs 460");
   }
 
+  @Test
+  void aBasketOutlastsItsProcessAndAnUnpaidOrderIsCancelled(@TempDir Path data) {
+    Runnable program = () -> ClusterRecipes.main(new String[] {data.toString()});
+
+    assertThat(linesOf(program)).contains("units: 2", "cancelled order-42");
+    assertThat(linesOf(program)).contains("units: 4");
+  }
+
   private static Stream<String> linesOf(Runnable program) {
     var printed = new ByteArrayOutputStream();
     PrintStream stdout = System.out;
