@@ -106,6 +106,7 @@ final class EntityActors<M> {
   }
 
   /** Returns a future that completes with null, at the latest when the parent stops. */
+  @SuppressWarnings("CollectionUndefinedEquality") // A future has only its identity.
   private <T> CompletableFuture<T> untilStopped() {
     var future = new CompletableFuture<T>();
     awaited.add(future);

@@ -71,8 +71,10 @@ final class EntityHost implements ServerCall.Handler, RunningOwner.Duty {
   private final LogThrottle failureLog = new LogThrottle();
 
   /** The object of a key. */
-  interface Instance extends AutoCloseable {
+  interface Instance {
     Object service();
+
+    void close() throws Exception;
 
     /** Returns false if it has ended by itself. */
     default boolean isAlive() {
@@ -227,7 +229,10 @@ final class EntityHost implements ServerCall.Handler, RunningOwner.Duty {
     long buckets =
         BucketOffsets.filter(
             isServed ? -1 : 0,
-            bucket -> shards.get(bucket) instanceof Shard shard && shard.term.isValid());
+            bucket -> {
+              Shard shard = shards.get(bucket);
+              return shard != null && shard.term.isValid();
+            });
     return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(buckets).array())
         .concat(Bytes.utf8(isServed ? owner.problem() : "it serves only callers in " + site));
   }

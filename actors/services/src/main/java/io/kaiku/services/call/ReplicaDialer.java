@@ -82,6 +82,7 @@ public final class ReplicaDialer {
   }
 
   /** Starts a dial, unless one is in progress. The result is that of either. */
+  @SuppressWarnings("ReferenceEquality") // A future has only its identity.
   CompletionStage<Void> dial(PeerId peer, List<Multiaddr> addresses) {
     var result = new CompletableFuture<Void>();
     Attempt attempt =
@@ -91,7 +92,7 @@ public final class ReplicaDialer {
                 previous != null && previous.failure == null
                     ? previous
                     : new Attempt(System.nanoTime(), previous != null, null, result));
-    if (!attempt.result.equals(result)) {
+    if (attempt.result != result) {
       return attempt.result;
     }
     if (!addresses.isEmpty()) {

@@ -395,6 +395,7 @@ public final class RunningOwner implements Owner, DurableRuntime.Candidate {
       }
     }
 
+    @SuppressWarnings("CollectionUndefinedEquality") // A future has only its identity.
     private void begin(Tenure tenure) {
       isEstablished = true;
       var term = new RunningTerm(tenure, site, name, runtime.tools().clock()::nowMs);

@@ -36,13 +36,13 @@ final class EntityEcho implements EchoService {
 
   @Override
   public String serve() {
-    Echo echo = CompletableFuture::completedFuture;
+
     if (entities == 0) {
-      var unused = bus.rpc().serve(Echo.class, echo);
+      var unused = bus.rpc().serve(Echo.class, CompletableFuture::completedFuture);
     } else {
       var unused =
           bus.rpc()
-              .serveByKey(Echo.class, (key, term) -> echo::echo)
+              .serveByKey(Echo.class, (key, term) -> CompletableFuture::completedFuture)
               .ready()
               .toCompletableFuture()
               .join();
