@@ -56,6 +56,8 @@ final class EntityHost implements ServerCall.Handler, RunningOwner.Duty {
   private static final Status LAPSED =
       Status.of(Status.UNAVAILABLE, "the replica has lost the key during the call");
 
+  private static final ThreadLocal<@Nullable Entity> CURRENT = new ThreadLocal<>();
+
   private final ServiceHandle handle;
   private final ServiceDispatcher dispatcher;
   private final BiFunction<String, Term, Instance> factory;
@@ -113,6 +115,12 @@ final class EntityHost implements ServerCall.Handler, RunningOwner.Duty {
         new RunningOwner(
             handle.peer, new OwnedName(OwnedName.Kind.ENTITIES, handle.name + "/" + major), this);
     this.counters = handle.peer.counters("cluster");
+  }
+
+  /** Returns whether this thread runs the entity that a client would call. */
+  static boolean isCurrent(ServiceHandle client, String key) {
+    Entity entity = CURRENT.get();
+    return entity != null && entity.key.equals(key) && entity.isServedAs(client);
   }
 
   RunningOwner start(int version) {
@@ -261,6 +269,7 @@ final class EntityHost implements ServerCall.Handler, RunningOwner.Duty {
         if (isRemoved || !shard.term.isValid() || call.isCancelled()) {
           return false;
         }
+        CURRENT.set(this);
         dispatcher.handle(call, this);
         return true;
       } catch (CallFailure failure) {
@@ -270,12 +279,17 @@ final class EntityHost implements ServerCall.Handler, RunningOwner.Duty {
         }
         throw failure;
       } finally {
+        CURRENT.remove();
         usedNanos = System.nanoTime();
         if (instance == null) {
           remove();
         }
         unlock();
       }
+    }
+
+    boolean isServedAs(ServiceHandle client) {
+      return handle.peer.equals(client.peer) && handle.claim.equals(client.claim);
     }
 
     private boolean awaitTurn(ServerCall call) {

@@ -64,7 +64,7 @@ final class ServiceHandle {
   final String name;
 
   private final Services services;
-  private final Claim claim;
+  final Claim claim;
   private final Declaration declaration;
   private final Observations observations;
   private final LocalPolicy lists;

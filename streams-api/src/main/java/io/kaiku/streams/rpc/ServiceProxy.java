@@ -82,6 +82,13 @@ final class ServiceProxy implements InvocationHandler {
 
   private @Nullable Object callOwner(
       String owned, MethodShape shape, String operation, Object[] arguments) {
+    if (shape.result() == MethodShape.Result.VALUE && EntityHost.isCurrent(handle, owned)) {
+      throw new CallException(
+          CallException.Code.FAILED_PRECONDITION,
+          "an entity of "
+              + handle.name
+              + " cannot wait for a call to its own key; call its method directly");
+    }
     RunningOperation observed = handle.point(Kind.CALL, shape.name()).start(options.headers);
     PendingCall call;
     try {

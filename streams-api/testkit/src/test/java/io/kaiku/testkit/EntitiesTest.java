@@ -361,6 +361,22 @@ class EntitiesTest {
         .containsExactly('e', 'u');
   }
 
+  interface Echo {
+    String ask(String otherKey);
+  }
+
+  @Test
+  void anEntityMayWaitForAnotherKeyButNotForItsOwn() {
+    network.keepOrdered();
+    RpcSystem rpc = network.bus("a").rpc();
+    Function<String, Echo> echoes = rpc.clientByKey(Echo.class);
+    rpc.serveByKey(
+        Echo.class, (key, term) -> other -> other.isEmpty() ? key : echoes.apply(other).ask(""));
+
+    assertThat(echoes.apply("x").ask("y")).isEqualTo("y");
+    assertThatThrownBy(() -> echoes.apply("x").ask("x")).hasMessageContaining("its own key");
+  }
+
   interface Streaming {
     Flow.Publisher<Integer> watch();
   }
