@@ -132,7 +132,8 @@ class DurableApiTest {
                         .statusCode()
                     != 401)
         .extracting(HttpRoute::path)
-        .containsExactly("/api/durable", "/api/durable/{topic}", "/api/catalogue", "/api/group");
+        .containsExactly(
+            "/api/durable", "/api/durable/{topic}", "/api/owners", "/api/catalogue", "/api/group");
   }
 
   @Test
