@@ -14,6 +14,7 @@ import io.kaiku.gossipsub.core.NetworkStatus;
 import io.kaiku.gossipsub.core.TopicConfig;
 import io.kaiku.gossipsub.core.ordering.OrderingEvent;
 import io.kaiku.gossipsub.core.rpc.Extension;
+import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.Rpc;
 import io.kaiku.gossipsub.core.rpc.Rpc.SubOpts;
 import io.kaiku.kernel.access.Authorizer;
@@ -392,6 +393,13 @@ final class GossipsubActorAdapter
       topics.reconcile(changed);
     }
     if (publish != null) {
+      // The router delivers a device's message only in a joined topic, and the device gets a
+      // confirmation.
+      for (GossipMessage message : publish.messages()) {
+        if (message.from() != null && !pubSub.self.bytes().equals(message.from())) {
+          topics.applyNow(message.topic());
+        }
+      }
       driver.command(publish);
     }
     if (pubSub.draining && !topics.hasLeftAll()) {

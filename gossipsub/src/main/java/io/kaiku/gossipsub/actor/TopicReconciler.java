@@ -97,6 +97,13 @@ final class TopicReconciler {
     }
   }
 
+  /** Applies the next batch at once if a topic is waiting for it. */
+  void applyNow(String topic) {
+    if (pending.contains(topic)) {
+      joinAndLeave();
+    }
+  }
+
   /**
    * Applies the desired configuration of a topic. A topic that is about to be left keeps its
    * current configuration.

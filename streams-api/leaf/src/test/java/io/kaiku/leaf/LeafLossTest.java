@@ -9,6 +9,9 @@ import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.leaf.HostileServer.Script;
+import io.kaiku.streams.Peer;
+import io.kaiku.streams.bus.EventBus;
+import io.kaiku.streams.codec.Codec;
 import io.kaiku.uplink.core.UplinkFrame;
 import java.io.EOFException;
 import java.io.IOException;
@@ -17,12 +20,39 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a leaf does when a connection, a file or stored events are lost. */
 class LeafLossTest {
   @TempDir private Path directory;
+
+  /** Each subscription follows another, so the router has yet to join its topic. */
+  @ParameterizedTest
+  @ValueSource(strings = {"", "a key"})
+  void aConfirmedEventReachesASubscriberThatHasJustStarted(String key) throws Exception {
+    try (var backend = new Backend()) {
+      Peer server = backend.start(Backend.server());
+      try (Leaf leaf = Backend.leaf(directory, server).open()) {
+        for (int round = 0; round < 4; round++) {
+          var inbox = new LinkedBlockingQueue<String>();
+          leaf.publish("readings" + round, key, "21.5");
+          Backend.subscribe(server, "other" + round);
+          var unused =
+              EventBus.of(server)
+                  .topic("readings" + round, Codec.utf8())
+                  .subscribe(event -> inbox.add(event.value()));
+
+          leaf.sync();
+
+          assertThat(Backend.take(inbox, 1)).containsExactly("21.5");
+        }
+      }
+    }
+  }
 
   @Test
   void expiredEventsAreReportedBeforeTheNextOneIsHandled() throws IOException {
