@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.durable.core.manage.CatalogueOperations;
 import io.kaiku.durable.core.manage.CatalogueSession;
 import io.kaiku.durable.core.manage.SiteOperations;
+import io.kaiku.durable.core.rpc.CatalogueReply;
+import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -100,5 +102,23 @@ class TableHomeSimTest {
         .as("the cleaned log")
         .isGreaterThan(1);
     assertThat(sites.keeper("eu").status().report().getLastOffset()).isEqualTo(settled);
+  }
+
+  @Test
+  void aSiteWithAnOrdinaryTopicOfTheSameNameDoesNotJoin() {
+    sites.start(1, 1);
+    TopicSpec table = DurableWorld.SPEC.asTable(new TableRules("eu", 0));
+    sites.perform(SiteOperations.declare(defaults -> table, List.of("eu")));
+    // Release 1.2 sends this request without a shared ID.
+    var request =
+        CatalogueRequest.replicate(
+            DurableWorld.TOPIC, 0, DurableWorld.SPEC, List.of("eu", "us"), 0, false);
+    assertThat(world.operator().ask(sites.keeper("us"), request).outcome())
+        .isEqualTo(CatalogueReply.Outcome.DONE);
+
+    assertThat(sites.refusalOf(SiteWorld.setSites(false, "eu", "us")))
+        .contains("an ordinary topic in another");
+    world.run(10_000);
+    assertThat(sites.isActive("us")).isFalse();
   }
 }

@@ -152,4 +152,27 @@ class TableLimitsSimTest {
 
     user.view.awaitValues(Map.of("kept", "v0"));
   }
+
+  @Test
+  void theWritesOfAnotherSiteWaitFarBeyondTheLimit() {
+    var sites = new SiteWorld(1);
+    world = sites.world;
+    world.limits = new CatalogueConfig.Limits(1 << 18, 5_000, 16, 10_000, 10_000, 100);
+    sites.start(1, 1).create(DurableWorld.SPEC.asTable(new TableRules(TableRules.EVERY_SITE, 0)));
+    sites.cut("eu", "us");
+    for (String site : List.of("us", "eu")) {
+      user = new SimTableUser(world, site, new SimTableUser.History());
+      user.valueBytes = 50_000;
+      IntStream.range(0, 100).forEach(i -> assertThat(put(site + i)).isTrue());
+    }
+    sites.heal();
+    world.run(60_000);
+    assertThat(user.view.values()).hasSizeBetween(150, 199);
+    assertThat(sites.report("eu", "us").getProblem()).contains("as many keys as its heap allows");
+
+    world.limits = new CatalogueConfig.Limits(1 << 18, 5_000, 16, 10_000, 10_000, 200);
+    world.keepers.forEach(SimKeeper::cutPower);
+    world.keepers.forEach(SimKeeper::start);
+    world.runUntil("all keys have arrived", () -> user.view.values().size() == 200);
+  }
 }

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Envelope;
+import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.TableRules;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -84,5 +86,24 @@ class TableReadsSimTest {
     world.partition(old, near.reader);
     world.runUntil("the others take a write", () -> far.put("tea") != null && far.await());
     return old;
+  }
+
+  @Test
+  void aViewThatGetsNoAnnouncedChangeReportsIt() {
+    near.view.awaitValues(Map.of("tea", "v0"));
+    for (SimKeeper keeper : world.keepers) {
+      keeper.tamper =
+          message ->
+              message instanceof DurableMessage.Page page
+                  ? new DurableMessage.Page(
+                      page.client(), page.request(), page.changes(), List.of(), false)
+                  : message;
+    }
+    near.put("tea");
+    world.runUntil("the view is not current", () -> !near.view.isCurrent);
+    assertThat(near.view.problem).contains(Refusal.ROW_MISSING.text());
+
+    world.keepers.forEach(keeper -> keeper.tamper = message -> message);
+    near.view.awaitValues(Map.of("tea", "v1"));
   }
 }

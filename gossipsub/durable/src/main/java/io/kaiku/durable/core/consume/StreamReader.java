@@ -297,6 +297,17 @@ final class StreamReader {
         && complete.stream().map(sources::get).noneMatch(this::hasNews);
   }
 
+  /** Returns whether a keeper has announced an event that the destination lacks. */
+  boolean isBehind() {
+    return sources.values().stream()
+        .flatMap(source -> source.ahead.stream().map(source.states::get))
+        .anyMatch(
+            state ->
+                state != null
+                    && !isForgotten(state)
+                    && destination.next(state.stream()) <= state.stable());
+  }
+
   private List<PeerId> completeKeepers() {
     return sources.entrySet().stream()
         .filter(entry -> entry.getValue().complete)

@@ -44,7 +44,7 @@ public final class TableFollower
 
   private static final long RETRY_MS = 1_000;
 
-  /** The time without a page after which a load counts as stuck at a missing record. */
+  /** The time without a page after which it counts as stuck at a missing record. */
   private static final long STUCK_MS = 30_000;
 
   private final KeeperView view;
@@ -289,7 +289,7 @@ public final class TableFollower
         || demand <= 0
         || !events.isEmpty()
         || !hasLeader
-        || load.hasReached(load.end)) {
+        || (load.hasReached(load.end) && !load.reader.isBehind())) {
       progressMs = nowMs;
     }
     Refusal obstacle =
@@ -309,6 +309,7 @@ public final class TableFollower
       if (!isCurrent && load.hasReached(load.end)) {
         isCurrent = true;
         hasLoaded = true;
+        refusal = null;
         problem = "";
         events.add(new Current());
       }

@@ -121,6 +121,12 @@ final class KeeperAsSite extends SiteHost {
   }
 
   @Override
+  protected boolean hasExcessKeys() {
+    Sequencer sequencer = context.sequencer();
+    return sequencer != null && context.limits.excludesImportedKeys(sequencer);
+  }
+
+  @Override
   protected List<PeerId> keepersIn(String site, String topic) {
     return context.config.policy().keepersIn(site, topic).stream()
         .filter(peer -> !peer.equals(context.self) && !context.isFellow(peer))

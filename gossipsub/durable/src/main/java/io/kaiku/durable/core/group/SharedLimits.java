@@ -63,6 +63,15 @@ final class SharedLimits {
     return new Limit.Usage(Limit.KEYS, Math.max(keys, rows - limit / 2), limit);
   }
 
+  /**
+   * Imports have room for half as many keys again. Sites that fill a table at the same time would
+   * otherwise block each other's deletions.
+   */
+  boolean excludesImportedKeys(Sequencer sequencer) {
+    Limit.Usage keys = keys(sequencer);
+    return keys.used() >= keys.max() + keys.max() / 2;
+  }
+
   List<Limit.Usage> usageOf(String topic) {
     Sequencer sequencer = context.sequencer();
     TopicTables tables = context.tablesOf(topic);

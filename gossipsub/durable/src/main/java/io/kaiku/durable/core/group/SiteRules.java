@@ -54,6 +54,13 @@ final class SiteRules {
               + " is a table here, and the request is for an ordinary topic; a peer of release 1.2"
               + " cannot set its sites");
     }
+    if (entry != null && entry.spec().table() == null && given != null && given.table() != null) {
+      return CatalogueRules.Decision.refused(
+          "the topic "
+              + name
+              + " is an ordinary topic here, and the request is for a table; delete the topic in"
+              + " this site");
+    }
     // A member of release 1.2 would drop the ID from its tables.
     long sharedId = sequencer.hasLatestRules() ? request.sharedId() : 0;
     boolean joins = request.kind() == CatalogueRequest.Kind.JOIN;

@@ -278,6 +278,14 @@ public final class SiteOperations {
               + site
               + "; set its sites first";
         }
+        if (wanted.contains(site)
+            && (entry.spec().table() == null) != (model.spec().table() == null)) {
+          return "the name "
+              + session.topic
+              + " is a table in one site, and an ordinary topic in another; first delete it in "
+              + site
+              + " with kaiku topics delete --site";
+        }
         if (entry.spec().table() != null && wanted.contains(site) && hasLeft(site)) {
           return "the site "
               + site

@@ -114,6 +114,9 @@ final class Importer implements FeedRouting.Progress {
   /** Returns why the imports wait, or null. */
   @Nullable Refusal obstacle() {
     Refusal refusal = context.topics().refusalOfImports(topic);
+    if (refusal == null && tables.rows() != null && context.hasExcessKeys()) {
+      return Refusal.KEY_LIMIT;
+    }
     return refusal == null && context.isLogFull() ? Refusal.LOG_LIMIT : refusal;
   }
 

@@ -212,7 +212,9 @@ public final class SiteExchange {
     if (denial != null) {
       return denial;
     }
-    if (tables.entry().site().contradicts(pull.sharedId())) {
+    // A topic without a shared ID was declared by release 1.2, which has no tables.
+    if (tables.entry().site().contradicts(pull.sharedId())
+        || (tables.rows() != null && pull.sharedId() == 0)) {
       return Refusal.OTHER_TOPIC;
     }
     return tables.entry().site().others().contains(pull.site()) ? null : Refusal.SITE_REMOVED;

@@ -70,6 +70,9 @@ public abstract class SiteHost {
 
   protected abstract boolean isLogFull();
 
+  /** Returns whether its tables have so many keys that it imports no further writes. */
+  protected abstract boolean hasExcessKeys();
+
   /** Returns the peers of another site that may keep a topic. */
   protected abstract List<PeerId> keepersIn(String site, String topic);
 
