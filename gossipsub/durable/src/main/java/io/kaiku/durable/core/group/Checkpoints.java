@@ -26,6 +26,12 @@ final class Checkpoints {
   private static final long RETRY_MS = 5_000;
 
   /**
+   * Encoding large tables holds up all topics, and so does saving them. A member rests between the
+   * two.
+   */
+  private static final int BYTES_PER_REST_MS = 16 << 10;
+
+  /**
    * The least size that is counted for an entry, because the log needs heap for each entry until
    * its next snapshot.
    */
@@ -118,6 +124,9 @@ final class Checkpoints {
     takenAgeMs = sequencer.ageMs();
     uncoveredMs = Long.MAX_VALUE;
     isRequested = false;
+    if (!context.isLone()) {
+      retryMs = Math.max(retryMs, context.nowMs + taken.tables.size() / BYTES_PER_REST_MS);
+    }
   }
 
   /**

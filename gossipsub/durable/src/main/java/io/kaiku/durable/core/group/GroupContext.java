@@ -28,7 +28,6 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.Outbox;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -87,13 +86,9 @@ final class GroupContext implements GroupView {
     this.clockMs = config.clock().applyAsLong(nowMs);
     this.system = new SystemTopic(store);
     this.membership = system.membership;
-    Sequencer checkpoint = system.readSequencer();
+
     Map<String, TopicEntry> stored =
-        StoredCatalogue.read(
-            store,
-            checkpoint == null ? Collections.emptyMap() : checkpoint.entries(),
-            membership.deleted,
-            membership.recreated);
+        StoredCatalogue.read(store, system.readEntries(), membership.deleted, membership.recreated);
     stored
         .values()
         .forEach(entry -> membership.revision = Math.max(membership.revision, entry.version()));

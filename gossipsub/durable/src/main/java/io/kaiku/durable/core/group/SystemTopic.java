@@ -4,6 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.LogStream;
+import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.core.store.StoredBatch;
@@ -13,7 +14,9 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -75,6 +78,16 @@ final class SystemTopic {
     Bytes tables = readTables();
     try {
       return tables.isEmpty() ? null : Sequencer.decode(tables);
+    } catch (MalformedException e) {
+      throw undecodable(e);
+    }
+  }
+
+  /** Returns the catalogue of the latest checkpoint. */
+  Map<String, TopicEntry> readEntries() {
+    Bytes tables = readTables();
+    try {
+      return tables.isEmpty() ? Collections.emptyMap() : Sequencer.entriesOf(tables);
     } catch (MalformedException e) {
       throw undecodable(e);
     }

@@ -39,6 +39,7 @@ public final class RowIndex {
   private static final int FIELDS = 9;
   private static final int ROWS_PER_CHUNK = 256;
   private static final int MIN_SLOTS = 16;
+  private static final int MAX_VARINT_BYTES = 10;
 
   private final List<long[]> chunks = new ArrayList<>();
 
@@ -130,12 +131,15 @@ public final class RowIndex {
     if (slots[slot] != 0) {
       account(slots[slot] - 1, -1);
     } else {
-      if (size == chunks.size() * ROWS_PER_CHUNK) {
-        chunks.add(new long[ROWS_PER_CHUNK * FIELDS]);
-      }
       slots[slot] = ++size;
     }
-    int at = slots[slot] - 1;
+    set(slots[slot] - 1, fields);
+  }
+
+  private void set(int at, long[] fields) {
+    if (at == chunks.size() * ROWS_PER_CHUNK) {
+      chunks.add(new long[ROWS_PER_CHUNK * FIELDS]);
+    }
     System.arraycopy(fields, 0, chunkOf(at), startOf(at), FIELDS);
     account(at, 1);
   }
@@ -267,21 +271,35 @@ public final class RowIndex {
 
   /** Returns each row's hash, and its other fields as the distances from the previous row. */
   ByteString encode() {
-    ByteString.Output bytes = ByteString.newOutput();
-    CodedOutputStream out = CodedOutputStream.newInstance(bytes);
+    List<ByteString> parts = new ArrayList<>();
+    byte[] buffer = new byte[ROWS_PER_CHUNK * FIELDS * MAX_VARINT_BYTES];
+    long[] previous = new long[FIELDS];
     try {
-      for (int at = 0; at < size; at++) {
-        out.writeFixed64NoTag(field(at, HIGH));
-        out.writeFixed64NoTag(field(at, LOW));
-        for (int field = OFFSET; field < FIELDS; field++) {
-          out.writeSInt64NoTag(field(at, field) - (at == 0 ? 0 : field(at - 1, field)));
-        }
+      for (int at = 0; at < size; at += ROWS_PER_CHUNK) {
+        CodedOutputStream out = CodedOutputStream.newInstance(buffer);
+        encode(chunkOf(at), Math.min(ROWS_PER_CHUNK, size - at), previous, out);
+        parts.add(ByteString.copyFrom(buffer, 0, out.getTotalBytesWritten()));
       }
-      out.flush();
     } catch (IOException e) {
       throw new UncheckedIOException("writing to memory has failed", e);
     }
-    return bytes.toByteString();
+    return ByteString.copyFrom(parts);
+  }
+
+  /**
+   * A checkpoint is rare and holds up all topics. The JIT compiler optimises a small method sooner
+   * than a long loop.
+   */
+  private static void encode(long[] chunk, int rows, long[] previous, CodedOutputStream out)
+      throws IOException {
+    for (int start = 0; start < rows * FIELDS; start += FIELDS) {
+      out.writeFixed64NoTag(chunk[start + HIGH]);
+      out.writeFixed64NoTag(chunk[start + LOW]);
+      for (int field = OFFSET; field < FIELDS; field++) {
+        out.writeSInt64NoTag(chunk[start + field] - previous[field]);
+        previous[field] = chunk[start + field];
+      }
+    }
   }
 
   void restore(ByteString encoded) throws MalformedException {
@@ -294,10 +312,11 @@ public final class RowIndex {
         for (int field = OFFSET; field < FIELDS; field++) {
           fields[field] += in.readSInt64();
         }
-        put(fields);
+        set(size++, fields);
       }
     } catch (IOException e) {
       throw new MalformedException("the index of a table is truncated", e);
     }
+    resize(Math.max(MIN_SLOTS, 4 * Integer.highestOneBit(size)));
   }
 }

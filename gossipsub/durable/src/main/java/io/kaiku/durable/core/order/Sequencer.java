@@ -479,6 +479,15 @@ public final class Sequencer {
 
   /** Restores a sequencer from the result of {@link #encode}. */
   public static Sequencer decode(Bytes encoded) throws MalformedException {
+    return restore(parse(encoded));
+  }
+
+  /** Returns only the catalogue of encoded tables, without rebuilding the indexes of their rows. */
+  public static Map<String, TopicEntry> entriesOf(Bytes encoded) throws MalformedException {
+    return restore(parse(encoded).toBuilder().clearTopics().build()).entries();
+  }
+
+  private static LogWire.Tables parse(Bytes encoded) throws MalformedException {
     LogWire.Tables wire;
     try {
       wire = LogWire.Tables.parseFrom(ProtoBytes.toByteString(encoded));
@@ -486,6 +495,10 @@ public final class Sequencer {
       throw new MalformedException("the tables are malformed: " + e.getMessage(), e);
     }
     LogEntry.checkVersion(wire.getVersion());
+    return wire;
+  }
+
+  private static Sequencer restore(LogWire.Tables wire) throws MalformedException {
     var sequencer = new Sequencer(Roster.fromWire(wire.getRoster()));
     sequencer.hasLatestRules = wire.getRules() == LogEntry.VERSION;
     sequencer.index = wire.getIndex();
