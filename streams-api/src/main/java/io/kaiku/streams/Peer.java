@@ -327,6 +327,20 @@ public final class Peer implements AutoCloseable {
   }
 
   /**
+   * Opens a substream like {@link #open} for a protocol whose requests may safely arrive twice, and
+   * which the peer is known to serve. It waits for no negotiation, and on a resumed QUIC session
+   * not even for the handshake, so the first response takes one round trip. An attacker can replay
+   * what is sent before that response. If the peer rejects the protocol or the handshake fails, the
+   * substream is reset.
+   *
+   * @return a stage that fails with {@link KaikuException.SubstreamFailed} if the peer is
+   *     unreachable
+   */
+  public CompletionStage<PeerSubstream> openIdempotent(PeerId peer, String protocol) {
+    return connector.openIdempotent(peer, protocol);
+  }
+
+  /**
    * Opens a substream like {@link #open}, but also accepts a relayed connection with limits. Most
    * relays allow 128 KiB in each direction and two minutes, after which the substream is reset.
    */

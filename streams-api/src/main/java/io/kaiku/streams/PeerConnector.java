@@ -60,6 +60,13 @@ final class PeerConnector {
         cause -> new KaikuException.SubstreamFailed(peer, protocols, cause));
   }
 
+  CompletionStage<PeerSubstream> openIdempotent(PeerId peer, String protocol) {
+    return ApiFutures.translated(
+        withRouting(peer, () -> handle.swarm().openAhead(peer, protocol, true))
+            .thenApply(PeerSubstream::new),
+        cause -> new KaikuException.SubstreamFailed(peer, List.of(protocol), cause));
+  }
+
   /** Opens the control substream of a datagram flow, over QUIC if both peers have it. */
   <T> CompletionStage<T> openForDatagrams(PeerId peer, Function<Substream, T> wrap) {
     return ApiFutures.translated(

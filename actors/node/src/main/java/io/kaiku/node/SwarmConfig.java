@@ -21,12 +21,17 @@ import java.util.List;
  * The settings below {@code kaiku.swarm}.
  *
  * @param dial the timeouts, concurrency limits and back-off of dials
+ * @param resumesSessions whether dials resume QUIC sessions
  * @param connections the watermarks for pruning connections
  * @param access the resource limits, and the rules on which peers may connect
  * @param peerstore the size limits and expiry times of the peerstore
  */
 public record SwarmConfig(
-    DialConfig dial, PrunerConfig connections, Access access, PeerstoreConfig peerstore) {
+    DialConfig dial,
+    boolean resumesSessions,
+    PrunerConfig connections,
+    Access access,
+    PeerstoreConfig peerstore) {
 
   private static final String KEY = "kaiku.swarm.";
 
@@ -87,6 +92,7 @@ public record SwarmConfig(
     LimitsConfig limits = limits(swarm.getConfig("limits"));
     return new SwarmConfig(
         dial(swarm.getConfig("dial")),
+        swarm.getBoolean("dial.resume-sessions"),
         pruner(swarm.getConfig("connections"), limits),
         new Access(
             limits,

@@ -32,6 +32,7 @@ public final class SwarmWiring {
         config.announce(),
         config.identifyDeadline(),
         config.swarm().dial(),
+        config.swarm().resumesSessions(),
         peer.dialing(),
         config.swarm().connections(),
         accessPolicy(config),

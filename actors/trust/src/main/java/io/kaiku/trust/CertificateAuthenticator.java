@@ -7,6 +7,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.SubstreamResetException;
@@ -15,6 +16,7 @@ import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.protocol.Registration;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.node.swarm.Authenticator;
+import io.kaiku.trust.core.Credential;
 import io.kaiku.trust.core.Handshake;
 import io.kaiku.trust.core.TrustMessage;
 import java.util.List;
@@ -68,7 +70,8 @@ public final class CertificateAuthenticator implements Authenticator {
   }
 
   @Override
-  public CompletionStage<Optional<String>> authenticate(Connection connection) {
+  public CompletionStage<Optional<String>> authenticate(
+      Connection connection, Runnable onRequested) {
     PeerId peer = connection.remotePeer();
     boolean isListed = authorizer().isMember(peer) || authorizer().admitsAnyone();
     var result = new CompletableFuture<Optional<String>>();
@@ -76,12 +79,12 @@ public final class CertificateAuthenticator implements Authenticator {
         trust.tools.alarms().in(TIMEOUT_MS, () -> result.complete(Optional.of(TOO_LATE)));
     // Other implementations may not tolerate a request before protocol negotiation has finished.
     CompletionStage<Substream> opened =
-        isListed
+        isListed && authorizer().serviceOf(peer) == null
             ? connection.open(List.of(Handshake.PROTOCOL))
             : connection.openKnown(Handshake.PROTOCOL);
     var unused =
         opened
-            .thenComposeAsync(substream -> exchange(substream, peer), THREADS)
+            .thenComposeAsync(substream -> exchange(substream, peer, onRequested), THREADS)
             .exceptionallyCompose(
                 failure -> outcomeOf(SwarmException.causeOf(failure), connection, isListed))
             .handle(
@@ -92,10 +95,14 @@ public final class CertificateAuthenticator implements Authenticator {
     return result.whenComplete((refusal, failure) -> timer.close());
   }
 
-  private CompletionStage<Optional<String>> exchange(Substream substream, PeerId peer) {
+  private CompletionStage<Optional<String>> exchange(
+      Substream substream, PeerId peer, Runnable onRequested) {
     var stream = new FramedStream(substream, Handshake.MAX_RESPONSE_BYTES);
     var unused = stream.deadline(trust.tools.alarms(), 2 * TIMEOUT_MS);
     stream.write(trust.update(Handshake::request).encode());
+    if (trust.credentialOf(peer).filter(Credential::holdsSubstreams).isPresent()) {
+      onRequested.run();
+    }
     return stream
         .read(TrustMessage::decode)
         .thenApplyAsync(
@@ -140,7 +147,12 @@ public final class CertificateAuthenticator implements Authenticator {
               "the connection was closed by the remote peer with GATED, and its log names the"
                   + " rule"));
     }
-    if (closed == null || !ORDINARY_ENDS.contains(closed.code())) {
+    // A dialer may have been served, and have left, before it has responded.
+    boolean hasLeft =
+        closed != null
+            && connection.direction() == Direction.INBOUND
+            && closed.code().equals(ErrorCode.NO_ERROR);
+    if (closed == null || !(hasLeft || ORDINARY_ENDS.contains(closed.code()))) {
       return CompletableFuture.completedFuture(refusalAfter(cause, isListed));
     }
     // The remote peer may have reset only the substream.
@@ -160,7 +172,7 @@ public final class CertificateAuthenticator implements Authenticator {
   }
 
   @Override
-  public CompletionStage<Optional<String>> respond(Substream substream) {
+  public CompletionStage<Optional<String>> respond(Substream substream, Runnable onProven) {
     PeerId peer = substream.connection().remotePeer();
     var stream = new FramedStream(substream, Handshake.MAX_REQUEST_BYTES);
     var unusedDeadline = stream.deadline(trust.tools.alarms(), TIMEOUT_MS);
@@ -170,7 +182,7 @@ public final class CertificateAuthenticator implements Authenticator {
             .read()
             .whenCompleteAsync(
                 (request, failure) -> {
-                  TrustMessage response = responseTo(peer, request, failure);
+                  TrustMessage response = responseTo(peer, request, failure, onProven);
                   // The remote peer opens other substreams as soon as it has the response.
                   if (request != null) {
                     refusal.complete(
@@ -183,14 +195,20 @@ public final class CertificateAuthenticator implements Authenticator {
     return refusal;
   }
 
-  private TrustMessage responseTo(PeerId peer, @Nullable Bytes encoded, Throwable failure) {
+  private TrustMessage responseTo(
+      PeerId peer, @Nullable Bytes encoded, Throwable failure, Runnable onProven) {
     try {
       if (encoded == null) {
         throw new MalformedException("its request is unreadable: " + Causes.describe(failure));
       }
       TrustMessage request = TrustMessage.decode(encoded);
-      return trust.update(
-          (state, own) -> Handshake.respond(state, own, peer, request, PeerTrust.timeMs()));
+      TrustMessage response =
+          trust.update(
+              (state, own) -> Handshake.respond(state, own, peer, request, PeerTrust.timeMs()));
+      if (response.refusal().isEmpty() && request.policyVersion() <= response.policyVersion()) {
+        onProven.run();
+      }
+      return response;
     } catch (MalformedException e) {
       return Handshake.refusal(e);
     }

@@ -8,6 +8,7 @@ import io.kaiku.kernel.id.PublicKey;
 import io.kaiku.kernel.machine.Direction;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
@@ -152,6 +153,23 @@ public interface Connection {
    * failure. It never completes exceptionally.
    */
   CompletionStage<End> closed();
+
+  /**
+   * Returns whether the handshake has yet to complete, as on a resumed QUIC session. An attacker
+   * can replay what a dialer sends until then, and a listener cannot be sure that the dialer is
+   * present.
+   */
+  default boolean isEarly() {
+    return false;
+  }
+
+  /**
+   * Returns a stage that completes when the connection is no longer {@linkplain #isEarly early}. It
+   * fails with a {@link TransportException} if the handshake does.
+   */
+  default CompletionStage<Connection> confirmed() {
+    return CompletableFuture.completedStage(this);
+  }
 
   /** Returns whether {@link #closed} has completed. Cheap enough to call frequently. */
   boolean isClosed();

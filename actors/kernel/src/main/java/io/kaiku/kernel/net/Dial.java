@@ -25,9 +25,15 @@ import java.util.Optional;
  *     the packet creates a mapping in the local NAT but expires before it reaches the remote NAT,
  *     and the dial then waits for the remote peer's simultaneous dial. Applies only to TCP over
  *     IPv4, and only if {@link Transport#limitsHops} is true.
+ * @param resumes whether the dial may resume an earlier session with the expected peer
  */
 public record Dial(
-    Multiaddr address, Optional<PeerId> expected, Role role, int fromPort, int hops) {
+    Multiaddr address,
+    Optional<PeerId> expected,
+    Role role,
+    int fromPort,
+    int hops,
+    boolean resumes) {
   /** Lets the transport choose the local port. QUIC uses its listening port. */
   public static final int ANY_PORT = 0;
 
@@ -50,27 +56,32 @@ public record Dial(
    * is required.
    */
   public static Dial to(Multiaddr address) {
-    return new Dial(address, address.peerId(), Role.INITIATOR, ANY_PORT, 0);
+    return new Dial(address, address.peerId(), Role.INITIATOR, ANY_PORT, 0, false);
   }
 
   /** Returns a copy that requires the given remote peer. */
   public Dial expecting(PeerId peer) {
-    return new Dial(address, Optional.of(peer), role, fromPort, hops);
+    return new Dial(address, Optional.of(peer), role, fromPort, hops, resumes);
   }
 
   /** Returns a copy with the given handshake role. */
   public Dial as(Role newRole) {
-    return new Dial(address, expected, newRole, fromPort, hops);
+    return new Dial(address, expected, newRole, fromPort, hops, resumes);
   }
 
   /** Returns a copy that dials from the given local port. */
   public Dial from(int port) {
-    return new Dial(address, expected, role, port, hops);
+    return new Dial(address, expected, role, port, hops, resumes);
   }
 
   /** Returns a copy whose first packet has the given TTL; see {@link #hops}. */
   public Dial opening(int ttl) {
-    return new Dial(address, expected, role, fromPort, ttl);
+    return new Dial(address, expected, role, fromPort, ttl, resumes);
+  }
+
+  /** Returns a copy that may resume a session, and keep this one for a later dial. */
+  public Dial resuming() {
+    return new Dial(address, expected, role, fromPort, hops, true);
   }
 
   /**

@@ -13,6 +13,14 @@ public interface PendingDial {
   CompletionStage<Connection> connection();
 
   /**
+   * Returns a stage like {@link #connection}, which already completes while that connection is
+   * {@linkplain Connection#isEarly early}.
+   */
+  default CompletionStage<Connection> early() {
+    return connection();
+  }
+
+  /**
    * Cancels the dial and releases its socket, timers and handshake state. {@link #connection()}
    * fails with {@link TransportException.Cancelled}. Has no effect if the dial has already
    * completed or been cancelled.

@@ -57,7 +57,7 @@ public final class Libp2pQuic implements QuicApplication {
   @Override
   public QuicHandshake newHandshake(
       RawConnection raw, Executor afterRead, long timeoutMs, UpgradeHandler.Callback callback) {
-    return new QuicHandshake(raw, afterRead, timeoutMs, callback);
+    return new Libp2pHandshake(raw, afterRead, timeoutMs, callback, tls());
   }
 
   private synchronized QuicTls tls() {

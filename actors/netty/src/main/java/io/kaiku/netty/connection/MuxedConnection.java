@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -50,6 +51,9 @@ public final class MuxedConnection implements Connection, SubstreamExecutor {
   private @Nullable End end;
   private @Nullable Muxer muxer;
 
+  /** Null unless the connection has begun early. It is set before the connection is passed on. */
+  private @Nullable CompletableFuture<Connection> confirmed;
+
   public MuxedConnection(RawConnection raw, Facts facts, ConnectionCounters counters) {
     this.raw = raw;
     this.facts = facts;
@@ -59,6 +63,21 @@ public final class MuxedConnection implements Connection, SubstreamExecutor {
   /** Sets the muxer. Must be called once, before any other method. */
   public void setMuxer(Muxer newMuxer) {
     muxer = newMuxer;
+  }
+
+  /** Makes the connection {@linkplain #isEarly early} until the future completes. */
+  void awaitHandshake(CompletableFuture<Connection> handshake) {
+    confirmed = handshake;
+  }
+
+  @Override
+  public boolean isEarly() {
+    return confirmed != null && confirmed.state() != Future.State.SUCCESS;
+  }
+
+  @Override
+  public CompletionStage<Connection> confirmed() {
+    return confirmed == null ? Connection.super.confirmed() : confirmed.minimalCompletionStage();
   }
 
   /** Returns the memory budget that all connections share. */

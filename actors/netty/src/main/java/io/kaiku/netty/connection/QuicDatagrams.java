@@ -7,6 +7,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.util.collection.LongObjectHashMap;
 import io.netty.util.collection.LongObjectMap;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Iterator;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -77,18 +78,28 @@ final class QuicDatagrams {
     early.add(new EarlyDatagram(id, Bytes.wrap(data)));
   }
 
+  /** Sets the receiver of the datagrams with an ID that no stream has. */
+  void setReceiver(long id, Consumer<Bytes> receiver) {
+    receivers.put(id, receiver);
+  }
+
   void removeReceiver(long stream) {
     receivers.remove(stream);
   }
 
-  private boolean send(long stream, Bytes data) {
+  /** Returns the variable-length integer that begins the datagrams of a stream. */
+  static Bytes prefixOf(long stream) {
+    return Bytes.wrap(
+        stream < 1 << 14
+            ? ByteBuffer.allocate(Short.BYTES).putShort((short) (1 << 14 | stream)).array()
+            : ByteBuffer.allocate(Long.BYTES).putLong(3L << 62 | stream).array());
+  }
+
+  /** Queues a datagram in the codec, and returns false if that drops it. */
+  static boolean send(QuicChannel channel, long stream, Bytes data) {
     ByteBuf out = channel.alloc().directBuffer(MAX_ID_BYTES + data.size());
     try {
-      if (stream < 1 << 14) {
-        out.writeShort(1 << 14 | (int) stream);
-      } else {
-        out.writeLong(3L << 62 | stream);
-      }
+      out.writeBytes(prefixOf(stream).array());
       out.writeBytes(data.array(), data.offset(), data.size());
       return QuicInternals.sendDatagram(channel, out);
     } finally {
@@ -118,7 +129,7 @@ final class QuicDatagrams {
       owner.run(
           () -> {
             queued.decrementAndGet();
-            if (stream.isEnded() || !QuicDatagrams.this.send(stream.id(), data)) {
+            if (stream.isEnded() || !QuicDatagrams.send(channel, stream.id(), data)) {
               dropped.run();
             }
           });

@@ -6,10 +6,8 @@ import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.netty.engine.ChannelOperations;
-import io.kaiku.netty.tls.TlsProtocol;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.UnexpectedPeer;
-import io.kaiku.wire.tls.PeerCertificate.VerifiedIdentity;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -18,15 +16,16 @@ import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicConnectionCloseEvent;
 import io.netty.handler.codec.quic.QuicDatagramExtensionEvent;
 import io.netty.util.concurrent.ScheduledFuture;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Waits, with a timeout, for a QUIC handshake to complete, and then replaces itself with a {@link
- * QuicMuxer}. It is the QUIC counterpart of {@link UpgradeHandler}. A subclass can authenticate the
- * remote peer after TLS, by overriding {@link #channelActive}.
+ * QuicMuxer}. It is the QUIC counterpart of {@link UpgradeHandler}. A subclass authenticates the
+ * remote peer, from {@link #channelActive} on.
  */
-public class QuicHandshake extends ChannelInboundHandlerAdapter {
+public abstract class QuicHandshake extends ChannelInboundHandlerAdapter {
   /** The transport error code of a server that refuses a connection (RFC 9000, 20.1). */
   public static final int CONNECTION_REFUSED = 2;
 
@@ -44,6 +43,11 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
   private boolean done;
   private long startNanos;
   private int maxDatagramSize;
+  private @Nullable Early early;
+
+  /** A connection that is in use before its handshake has completed. */
+  private record Early(
+      MuxedConnection connection, QuicMuxer muxer, CompletableFuture<Connection> confirmed) {}
 
   /**
    * Creates the handler for one channel.
@@ -51,7 +55,7 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
    * @param afterRead runs tasks once the event loop has read all available packets
    * @param timeoutMs time limit for the handshake
    */
-  public QuicHandshake(
+  protected QuicHandshake(
       RawConnection raw, Executor afterRead, long timeoutMs, UpgradeHandler.Callback callback) {
     this.raw = raw;
     this.afterRead = afterRead;
@@ -89,7 +93,13 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
       int code = raw.direction() == Direction.INBOUND ? CONNECTION_REFUSED : 0;
       QuicChannel channel = (QuicChannel) raw.channel();
       ChannelOperations.ignoreResult(channel.close(false, code, Unpooled.EMPTY_BUFFER));
-      callback.onFailure(failure);
+      if (early != null) {
+        early.confirmed.completeExceptionally(failure);
+        early.muxer.onHandshakeFailed(Causes.describe(failure));
+      }
+      if (early == null || raw.direction() == Direction.OUTBOUND) {
+        callback.onFailure(failure);
+      }
     }
   }
 
@@ -110,18 +120,6 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
     }
   }
 
-  @Override
-  public void channelActive(ChannelHandlerContext ctx) {
-    VerifiedIdentity identity = QuicTls.remoteIdentity((QuicChannel) ctx.channel());
-    if (done || identity == null) {
-      fail(diagnoseFailure());
-      return;
-    }
-    complete(
-        raw.facts(identity.key(), identity.network(), TlsProtocol.ID, QuicMuxer.QUIC),
-        DirectQuicMapping.INSTANCE);
-  }
-
   /** Returns the current step of the handshake, for error messages. */
   protected String step() {
     return "the QUIC handshake";
@@ -136,15 +134,46 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
       return false;
     }
     markDone();
-    MuxedConnection connection = new MuxedConnection(raw, facts, counters);
-    QuicMuxer muxer = new QuicMuxer(raw, mapping, afterRead, counters, connection);
-    connection.setMuxer(muxer);
+    MuxedConnection connection =
+        early == null ? new MuxedConnection(raw, facts, counters) : early.connection;
+    QuicMuxer muxer = early == null ? addMuxer(connection, mapping) : early.muxer;
     muxer.datagrams().setRemoteMaxSize(maxDatagramSize);
-    raw.channel().pipeline().replace(this, null, muxer);
+    raw.channel().pipeline().remove(this);
     raw.context().observer().onUpgraded(raw.direction(), System.nanoTime() - startNanos);
-    callback.onUpgraded(connection);
+    if (early != null) {
+      early.confirmed.complete(connection);
+    }
+    if (early == null || raw.direction() == Direction.OUTBOUND) {
+      callback.onUpgraded(connection);
+    }
     muxer.start();
     return true;
+  }
+
+  /** Passes the connection on before the handshake has completed, unless it has finished. */
+  final void beginEarly(Connection.Facts facts) {
+    if (done || early != null) {
+      return;
+    }
+    var connection = new MuxedConnection(raw, facts, counters);
+    early =
+        new Early(
+            connection,
+            addMuxer(connection, DirectQuicMapping.INSTANCE),
+            new CompletableFuture<>());
+    connection.awaitHandshake(early.confirmed);
+    if (raw.direction() == Direction.INBOUND) {
+      callback.onUpgraded(connection);
+    } else {
+      callback.onEarly(connection);
+    }
+  }
+
+  private QuicMuxer addMuxer(MuxedConnection connection, QuicMapping mapping) {
+    var muxer = new QuicMuxer(raw, mapping, afterRead, counters, connection);
+    connection.setMuxer(muxer);
+    raw.channel().pipeline().addLast(muxer);
+    return muxer;
   }
 
   @Override
@@ -155,6 +184,8 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
       fail(
           new TransportException.HandshakeFailed(
               ErrorCode.NO_ERROR, step(), describeClose(closed)));
+    } else if (early != null) {
+      ctx.fireUserEventTriggered(event);
     }
   }
 
@@ -189,7 +220,7 @@ public class QuicHandshake extends ChannelInboundHandlerAdapter {
     fail(new TransportException.DialTimeout(raw.remote(), step(), timeoutMs));
   }
 
-  private TransportException diagnoseFailure() {
+  final TransportException diagnoseFailure() {
     WireException rejection = QuicTls.rejection((QuicChannel) raw.channel());
     if (rejection != null) {
       return report(rejection);

@@ -148,6 +148,9 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       return null;
     }
     QuicStream stream = new QuicStream(this, Direction.OUTBOUND);
+    if (owner.isEarly() && owner.direction() == Direction.OUTBOUND) {
+      stream.keepEarlyData();
+    }
     var unused = channel.createStream(QuicStreamType.BIDIRECTIONAL, stream);
     if (!stream.isOpen()) {
       return null;
@@ -347,6 +350,22 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     }
   }
 
+  /** Ends an early connection, whose channel has never been active. */
+  void onHandshakeFailed(String reason) {
+    if (end == null) {
+      end(new End(End.By.NETWORK, ErrorCode.NO_ERROR, reason));
+    }
+    release();
+  }
+
+  /**
+   * Lets the streams of an early connection forget their data, or send it again if the listener
+   * could not decrypt it.
+   */
+  void onEarlyDataSettled(boolean isAccepted) {
+    List.copyOf(streams).forEach(stream -> stream.onEarlyDataSettled(isAccepted));
+  }
+
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
     if (end == null) {
@@ -354,6 +373,13 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
       end(
           Objects.requireNonNullElse(
               remoteEnd, new End(End.By.NETWORK, ErrorCode.NO_ERROR, reason)));
+    }
+    release();
+  }
+
+  private void release() {
+    if (owner.isClosed()) {
+      return;
     }
     if (keepAliveTimer != null) {
       keepAliveTimer.cancel(false);

@@ -18,7 +18,10 @@ import io.netty.handler.codec.quic.DefaultQuicStreamFrame;
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicStreamChannel;
 import io.netty.handler.codec.quic.QuicStreamResetException;
+import io.netty.handler.codec.quic.QuicStreamType;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -47,6 +50,9 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   private @Nullable QuicStreamChannel channel;
   private @Nullable Receiver receiver;
   private @Nullable End end;
+
+  /** All that was written while the connection was early, or null. */
+  private @Nullable List<Bytes> earlyData;
 
   /** Bytes in the queue, plus those of the write that the codec has not completed yet. */
   private int queuedBytes;
@@ -106,13 +112,20 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
       throw new IllegalStateException(this + " is finished, or not writable");
     }
     if (data.size() > 0) {
-      queue.add(data);
-      queuedBytes += data.size();
-      muxer.onQueued(data.size());
-      muxer.markDirty(this);
+      enqueue(data);
     }
     writerPaused = muxer.isFull(queuedBytes);
     return !writerPaused;
+  }
+
+  private void enqueue(Bytes data) {
+    queue.add(data);
+    queuedBytes += data.size();
+    muxer.onQueued(data.size());
+    muxer.markDirty(this);
+    if (earlyData != null) {
+      earlyData.add(data);
+    }
   }
 
   @Override
@@ -167,6 +180,39 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
   /** Returns whether the codec has created the stream's channel. */
   boolean isOpen() {
     return channel != null;
+  }
+
+  /** Keeps what is written until {@link #onEarlyDataSettled}. */
+  void keepEarlyData() {
+    earlyData = new ArrayList<>();
+  }
+
+  /**
+   * Repeats rejected data on a new stream of the codec. quiche would retransmit it on the old one,
+   * but only a round trip later, when it has detected the loss.
+   */
+  void onEarlyDataSettled(boolean isAccepted) {
+    List<Bytes> sent = earlyData;
+    earlyData = null;
+    if (sent == null || isAccepted || end != null) {
+      return;
+    }
+    QuicStreamChannel rejected = channel();
+    var unused = rejected.parent().createStream(QuicStreamType.BIDIRECTIONAL, this);
+    if (!rejected.equals(channel)) {
+      rejected.pipeline().remove(this);
+      muxer.resetStream(rejected, ErrorCode.NO_ERROR, writing);
+      discardQueue();
+      writing = false;
+      finSent = false;
+      sent.forEach(this::enqueue);
+    }
+  }
+
+  /** A stream whose early data was rejected moves to another channel. */
+  @Override
+  public boolean isSharable() {
+    return true;
   }
 
   /** Returns whether all written data has been passed to the codec. */
@@ -313,6 +359,9 @@ final class QuicStream extends ChannelInboundHandlerAdapter implements MuxStream
 
   /** Handles the success or failure of a write to the codec. */
   private void onWriteComplete(ChannelFuture write, int size, boolean last) {
+    if (!write.channel().equals(channel)) {
+      return;
+    }
     writing = false;
     if (released) {
       return;

@@ -48,6 +48,12 @@ public final class UpgradeHandler extends ChannelDuplexHandler {
     /** Receives the upgraded connection, and takes ownership of it. */
     void onUpgraded(Connection connection);
 
+    /**
+     * Receives a dialed connection that is {@linkplain Connection#isEarly early}, ahead of its
+     * outcome.
+     */
+    default void onEarly(Connection connection) {}
+
     /** Receives the failure. The channel is closed or about to close. */
     void onFailure(TransportException reason);
   }

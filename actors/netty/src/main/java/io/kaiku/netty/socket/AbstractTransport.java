@@ -138,6 +138,7 @@ abstract class AbstractTransport implements Transport {
   abstract class AbstractDial implements PendingDial, UpgradeHandler.Callback {
     final Dial dial;
     final CompletableFuture<Connection> result = new CompletableFuture<>();
+    private final CompletableFuture<Connection> early = new CompletableFuture<>();
 
     /** The event loop of this dial, or null until it is chosen. */
     volatile @Nullable EventLoop loop;
@@ -159,6 +160,16 @@ abstract class AbstractTransport implements Transport {
     @Override
     public final CompletionStage<Connection> connection() {
       return result;
+    }
+
+    @Override
+    public final CompletionStage<Connection> early() {
+      return early.applyToEither(result, connection -> connection);
+    }
+
+    @Override
+    public final void onEarly(Connection connection) {
+      early.complete(connection);
     }
 
     @Override

@@ -201,7 +201,7 @@ final class QuicAcceptor implements QuicConnectionIdGenerator {
 
   private void onHandshakeDone(QuicChannel channel) {
     halfOpen--;
-    if (channel.isActive()) {
+    if (channel.isOpen()) {
       unfinished--;
     }
   }

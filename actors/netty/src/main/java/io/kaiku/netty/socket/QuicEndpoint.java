@@ -75,6 +75,12 @@ final class QuicEndpoint extends ChannelDuplexHandler implements Executor {
   /** How long the route of a closed connection is kept, to handle late packets. */
   private static final long CLOSING_PERIOD_MS = 15_000;
 
+  /**
+   * The codec needs a task to reject early data, to verify a certificate, to choose one, and to
+   * send.
+   */
+  private static final int MAX_HANDSHAKE_TASKS = 4;
+
   private final QuicTransport transport;
   private final QuicApplication application;
 
@@ -164,6 +170,9 @@ final class QuicEndpoint extends ChannelDuplexHandler implements Executor {
             .option(QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, segmentAllocator())
             .handler(new Initializer(channel -> onOutboundChannel(route, channel, dial, callback)));
     dial.expected().ifPresent(peer -> bootstrap.attr(QuicTls.EXPECTED_PEER, peer));
+    if (dial.resumes()) {
+      bootstrap.attr(QuicTls.RESUMES, dial.address());
+    }
     Future<QuicChannel> connected = bootstrap.connect();
     QuicHandshake handshake = Objects.requireNonNull(route.handshake, "handshake");
     connected.addListener(
@@ -219,13 +228,17 @@ final class QuicEndpoint extends ChannelDuplexHandler implements Executor {
     } else if (route.direction == Direction.INBOUND) {
       if (longHeader || !route.isHandshaking()) {
         toServerCodec(route, packet);
+        if (route.isHandshaking()) {
+          checkHandshake(
+              route, MAX_HANDSHAKE_TASKS); // quiche may have set early data aside until then.
+        }
       } else {
         toServerCodecAfterHandshake(route, packet);
       }
     } else if (packet.sender().equals(route.peer)) {
       toClientCodec(packet);
       if (route.isHandshaking()) {
-        runAfterCodec(route::checkHandshake);
+        checkHandshake(route, MAX_HANDSHAKE_TASKS);
       }
     } else {
       packet.release(); // only a client may migrate (RFC 9000, 9)
@@ -248,6 +261,17 @@ final class QuicEndpoint extends ChannelDuplexHandler implements Executor {
    */
   private void runAfterCodec(Runnable task) {
     onLoop(() -> onLoop(task));
+  }
+
+  /** Checks a handshake after each of the next tasks in which the codec may advance it. */
+  private void checkHandshake(QuicRoute route, int tasks) {
+    onLoop(
+        () -> {
+          route.checkHandshake();
+          if (tasks > 1 && route.isHandshaking()) {
+            checkHandshake(route, tasks - 1);
+          }
+        });
   }
 
   /**

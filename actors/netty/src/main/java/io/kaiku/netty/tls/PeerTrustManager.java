@@ -1,5 +1,7 @@
 package io.kaiku.netty.tls;
 
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.wire.WireException;
 import io.kaiku.wire.WireException.UnexpectedPeer;
@@ -8,9 +10,13 @@ import io.kaiku.wire.tls.PeerCertificate.VerifiedIdentity;
 import java.net.Socket;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
+import java.time.Instant;
 import java.time.InstantSource;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
 
@@ -23,7 +29,10 @@ public final class PeerTrustManager extends X509ExtendedTrustManager {
   private static final String IDENTITY = "kaiku.proven";
   private static final String REJECTION = "kaiku.refused";
 
+  private static final int MAX_VERIFIED = 1_024;
+
   private final InstantSource clock;
+  private final Map<Bytes, VerifiedIdentity> verified = new ConcurrentHashMap<>();
 
   /** Creates a trust manager that checks certificate validity against this clock. */
   public PeerTrustManager(InstantSource clock) {
@@ -45,9 +54,44 @@ public final class PeerTrustManager extends X509ExtendedTrustManager {
     return (WireException) engine.getSession().getValue(REJECTION);
   }
 
+  /**
+   * Verifies the certificate of a resumed session, for which TLS calls no trust manager, and stores
+   * the result.
+   */
+  public void verifyResumed(SSLEngine engine) {
+    try {
+      // Netty lists a client's certificate twice.
+      verify(
+          new X509Certificate[] {(X509Certificate) engine.getSession().getPeerCertificates()[0]},
+          engine);
+    } catch (CertificateException | SSLPeerUnverifiedException e) {
+      return; // The session then has no identity.
+    }
+  }
+
+  /**
+   * A process keeps its certificate, so a peer that reconnects needs no check of the two
+   * signatures.
+   */
+  private VerifiedIdentity identityOf(X509Certificate[] chain)
+      throws WireException, CertificateException {
+    Instant now = clock.instant();
+    Bytes hash = chain.length == 1 ? Sha256.of(Bytes.wrap(chain[0].getEncoded())) : Bytes.EMPTY;
+    VerifiedIdentity known = verified.get(hash);
+    if (known != null && !now.isAfter(known.notAfter())) {
+      return known;
+    }
+    VerifiedIdentity identity = PeerCertificate.verify(chain, now);
+    if (verified.size() >= MAX_VERIFIED) {
+      verified.clear();
+    }
+    verified.put(hash, identity);
+    return identity;
+  }
+
   private void verify(X509Certificate[] chain, SSLEngine engine) throws CertificateException {
     try {
-      VerifiedIdentity identity = PeerCertificate.verify(chain, clock.instant());
+      VerifiedIdentity identity = identityOf(chain);
       PeerId actual = PeerId.of(identity.key());
       PeerId expected = (PeerId) engine.getSession().getValue(EXPECTED);
       if (expected != null && !expected.equals(actual)) {

@@ -16,8 +16,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Forwards one TCP connection with a delay, and counts its round trips: how often the dialer sent
- * data only after it had received a response.
+ * Forwards one TCP connection at a time with a delay, and counts the round trips of the latest: how
+ * often the dialer sent data only after it had received a response.
  */
 public final class DelayingTcpProxy implements AutoCloseable {
   /**
@@ -32,10 +32,8 @@ public final class DelayingTcpProxy implements AutoCloseable {
   private final ServerSocket server;
   private final int listener;
 
-  /** The number of round trips that preceded the data that each side received last. */
-  private final AtomicInteger dialerRoundTrips = new AtomicInteger();
-
-  private final AtomicInteger listenerRoundTrips = new AtomicInteger();
+  /** The number of round trips that preceded the data that the latest dialer received last. */
+  private volatile AtomicInteger latestRoundTrips = new AtomicInteger();
 
   /** Creates a proxy for a listen address. */
   public DelayingTcpProxy(Multiaddr listener) {
@@ -45,7 +43,12 @@ public final class DelayingTcpProxy implements AutoCloseable {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    Thread.startVirtualThread(this::forward);
+    Thread.startVirtualThread(
+        () -> {
+          while (!server.isClosed()) {
+            forward();
+          }
+        });
   }
 
   /** Returns the address to dial. */
@@ -55,20 +58,31 @@ public final class DelayingTcpProxy implements AutoCloseable {
 
   /** Returns the round trips up to the dialer's last received data, including the TCP handshake. */
   public int roundTrips() {
-    return 1 + dialerRoundTrips.get();
+    return 1 + latestRoundTrips.get();
   }
 
   private void forward() {
     try (Socket dialer = server.accept();
         Socket remote = new Socket(InetAddress.getLoopbackAddress(), listener)) {
+      var dialerRoundTrips = new AtomicInteger();
+      var listenerRoundTrips = new AtomicInteger();
+      latestRoundTrips = dialerRoundTrips;
       dialer.setTcpNoDelay(true);
       remote.setTcpNoDelay(true);
       Thread back =
           Thread.startVirtualThread(
               () -> copy(remote, dialer, listenerRoundTrips, dialerRoundTrips, 0));
       copy(dialer, remote, dialerRoundTrips, listenerRoundTrips, 1);
+      var unused =
+          scheduler.schedule(
+              () -> {
+                remote.shutdownOutput();
+                return remote;
+              },
+              DELAY_MS,
+              TimeUnit.MILLISECONDS);
       back.join();
-    } catch (IOException | InterruptedException e) {
+    } catch (IOException | InterruptedException | RejectedExecutionException e) {
       return; // the test's own assertion reports the failure
     }
   }

@@ -12,7 +12,10 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.SocketException;
 import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -26,7 +29,9 @@ public final class UdpProxy implements AutoCloseable {
   private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
   private final DatagramSocket socketAddress = openSocket();
   private final AtomicLong passed = new AtomicLong();
-  private final InetSocketAddress listener;
+  private final List<Bytes> recorded = new CopyOnWriteArrayList<>();
+  private volatile boolean isRecording;
+  private volatile InetSocketAddress listener;
   private volatile DatagramSocket far = openSocket();
   private volatile SocketAddress dialer = socketAddress.getLocalSocketAddress();
   private volatile Bytes lastDialerPacket = Bytes.EMPTY;
@@ -44,11 +49,31 @@ public final class UdpProxy implements AutoCloseable {
 
   /** Creates a proxy for the first address of a listener. */
   public UdpProxy(Listener to) {
-    int port = to.addresses().getFirst().port(Protocol.UDP).orElseThrow();
-    listener = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
+    this(to.addresses().getFirst());
+  }
+
+  /** Creates a proxy for an address on loopback. */
+  public UdpProxy(Multiaddr to) {
+    redirect(to);
     Thread.ofVirtual().start(() -> forward(socketAddress, true));
     DatagramSocket first = far;
     Thread.ofVirtual().start(() -> forward(first, false));
+  }
+
+  /** Sends all further packets to another listener. */
+  public void redirect(Multiaddr to) {
+    listener =
+        new InetSocketAddress(
+            InetAddress.getLoopbackAddress(), to.port(Protocol.UDP).orElseThrow());
+  }
+
+  /**
+   * Returns the list to which the dialer's packets are added from now on, also those that are
+   * dropped.
+   */
+  public List<Bytes> record() {
+    isRecording = true;
+    return recorded;
   }
 
   /** Returns the address to dial. */
@@ -155,6 +180,9 @@ public final class UdpProxy implements AutoCloseable {
         if (outward) {
           dialer = packet.getSocketAddress();
           lastDialerPacket = Bytes.wrap(Arrays.copyOf(packet.getData(), packet.getLength()));
+          if (isRecording) {
+            recorded.add(lastDialerPacket);
+          }
         }
         if (!broken
             && (outward || !muted)
@@ -177,8 +205,8 @@ public final class UdpProxy implements AutoCloseable {
             held = null;
           }
         }
-      } catch (IOException e) {
-        open = !from.isClosed();
+      } catch (IOException | RejectedExecutionException e) {
+        open = !from.isClosed() && !scheduler.isShutdown();
       }
     }
   }

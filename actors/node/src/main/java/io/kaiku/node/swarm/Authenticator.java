@@ -42,13 +42,17 @@ public interface Authenticator {
   /**
    * Serves a substream of that protocol.
    *
+   * @param onProven runs if the request alone admits the peer, because it has no later policy
    * @return completes with the reason if the peer's certificate is refused
    */
-  CompletionStage<Optional<String>> respond(Substream substream);
+  CompletionStage<Optional<String>> respond(Substream substream, Runnable onProven);
 
   /**
    * Returns why the peer of a new connection is refused, or empty. The stage fails only if the
    * connection has been closed for an ordinary reason, such as being a duplicate.
+   *
+   * @param onRequested runs when further substreams may follow the request, because the peer is
+   *     known to hold them until it has decided
    */
-  CompletionStage<Optional<String>> authenticate(Connection connection);
+  CompletionStage<Optional<String>> authenticate(Connection connection, Runnable onRequested);
 }

@@ -90,6 +90,8 @@ public final class ConnectionAdmission implements Inbound {
   /** See {@link Sites#greetBy}. */
   volatile Function<Connection, CompletableFuture<?>> greeter = CompletableFuture::completedFuture;
 
+  final Arrivals arrivals = new Arrivals();
+
   private AccessPolicy policy;
   private volatile boolean closed;
 
@@ -330,16 +332,32 @@ public final class ConnectionAdmission implements Inbound {
         checkAllowed(connection.remoteAddress(), Optional.of(peer));
         return authenticate(authenticator, connection, scope);
       }
-      return greetAndRegister(
-          connection, scope, () -> connection.accept(substreamHandler(peer, scope)));
+      CompletionStage<Connection> admitted =
+          greetAndRegister(connection, scope, connection::accept);
+      if (connection.isEarly()) {
+        offer(connection, admitted);
+      }
+      return admitted;
     } catch (RefusedException e) {
       return reject(connection, e);
     }
   }
 
+  /** Lets requests use a dialed connection at once, if its peer is known to be allowed. */
+  private void offer(Connection connection, CompletionStage<Connection> admitted) {
+    try {
+      if (connection.direction() == Direction.OUTBOUND && !connection.limited()) {
+        checkAdmitted(connection);
+        arrivals.offer(connection, admitted);
+      }
+    } catch (RefusedException e) {
+      return; // The admission reports it.
+    }
+  }
+
   private CompletionStage<Connection> authenticate(
       Authenticator by, Connection connection, Limits.ConnectionScope scope) {
-    var gate = new SubstreamGate(by, connection, substreamHandler(connection.remotePeer(), scope));
+    var gate = new SubstreamGate(by, connection, this::supports);
     if (gate.isStranger()) {
       Runnable onTimeout = () -> gate.introduced.complete(Optional.of(Authenticator.TOO_LATE));
       var unusedTimer =
@@ -350,45 +368,86 @@ public final class ConnectionAdmission implements Inbound {
       gate.introduced.complete(Optional.empty());
     }
     connection.accept(gate);
-    return gate.introduced
-        .thenCompose(
+    var requested = new CompletableFuture<Void>();
+    CompletionStage<Optional<String>> exchanged =
+        gate.introduced.thenCompose(
             refusal ->
                 refusal.isPresent()
                     ? CompletableFuture.completedFuture(refusal)
-                    : by.authenticate(connection))
-        .thenComposeAsync(
-            refusal -> {
-              if (refusal.isPresent()) {
-                return rejectAfterResponse(connection, gate, untrusted(refusal.get()));
-              }
-              return greetAndRegister(connection, scope, gate::open);
-            },
+                    : by.authenticate(connection, () -> requested.complete(null)));
+    CompletionStage<Optional<String>> decided;
+    if (connection.direction() == Direction.OUTBOUND) {
+      decided = connection.confirmed().thenCompose(confirmed -> exchanged);
+    } else {
+      decided = exchanged.applyToEither(gate.proven, refusal -> refusal);
+      var unused =
+          gate.proven
+              .thenCompose(none -> exchanged)
+              .thenAcceptAsync(
+                  refusal -> refusal.ifPresent(text -> dismiss(connection, untrusted(text))),
+                  connection.loop());
+    }
+    CompletionStage<Connection> admitted =
+        decided.thenComposeAsync(
+            refusal ->
+                refusal.isPresent()
+                    ? rejectAfterResponse(connection, gate, untrusted(refusal.get()))
+                    : greetAndRegister(connection, scope, gate::open),
             connection.loop());
+    var unused = requested.thenRun(() -> offer(connection, admitted));
+    return admitted;
   }
 
-  /** Registers a connection after its greeting, and then lets its inbound substreams pass. */
+  /** Closes an inbound connection that its dialer's request had admitted. */
+  private void dismiss(Connection connection, RefusedException cause) {
+    report(connection, cause);
+    connections.close(connection, cause.reason());
+  }
+
+  /**
+   * Registers a connection after its handshake and its greeting, and then lets its inbound
+   * substreams pass. Those in early data pass at once, but no protocol learns of a connection that
+   * may be a replay.
+   */
   private CompletionStage<Connection> greetAndRegister(
-      Connection connection, Limits.ConnectionScope scope, Runnable acceptSubstreams) {
+      Connection connection, Limits.ConnectionScope scope, Consumer<SubstreamHandler> accept) {
+    boolean isInbound = connection.direction() == Direction.INBOUND;
+    boolean servesEarly = isInbound && connection.isEarly();
+    var registered = new CompletableFuture<Void>();
+    SubstreamHandler handler = substreamHandler(connection, scope, registered);
     try {
       checkAdmitted(connection);
+      if (servesEarly) {
+        scope.setPeer(connection.remotePeer(), nowMs());
+        accept.accept(handler);
+      }
     } catch (RefusedException e) {
       return reject(connection, e);
     }
-    CompletableFuture<?> greeted =
-        connection.direction() == Direction.INBOUND && !connection.relayed()
-            ? greeter.apply(connection)
-            : CompletableFuture.completedFuture(connection);
-    return greeted.thenComposeAsync(
-        done -> {
-          try {
-            register(connection, scope);
-          } catch (RefusedException e) {
-            return reject(connection, e);
-          }
-          acceptSubstreams.run();
-          return CompletableFuture.completedFuture(connection);
-        },
-        greeted.isDone() ? Runnable::run : connection.loop());
+    return connection
+        .confirmed()
+        .thenCompose(
+            same ->
+                isInbound && !same.relayed() ? greet(same) : CompletableFuture.completedStage(same))
+        .thenCompose(
+            same -> {
+              try {
+                register(connection, scope, servesEarly);
+              } catch (RefusedException e) {
+                return reject(connection, e);
+              }
+              registered.complete(null);
+              if (!servesEarly) {
+                accept.accept(handler);
+              }
+              return CompletableFuture.completedFuture(connection);
+            });
+  }
+
+  private CompletionStage<Connection> greet(Connection connection) {
+    CompletableFuture<?> greeted = greeter.apply(connection);
+    return greeted.thenApplyAsync(
+        done -> connection, greeted.isDone() ? Runnable::run : connection.loop());
   }
 
   /** The response tells a peer why it is refused, which a close code cannot. */
@@ -403,14 +462,16 @@ public final class ConnectionAdmission implements Inbound {
   }
 
   /** Adds a connection to the connection manager until it closes. */
-  private void register(Connection connection, Limits.ConnectionScope scope)
+  private void register(Connection connection, Limits.ConnectionScope scope, boolean hasPeer)
       throws RefusedException {
     PeerId peer = connection.remotePeer();
     // The access rules may have changed during the handshake, so check them again. The lock ensures
     // that either this check sees the new rules, or updateGater sees this connection.
     synchronized (gater) {
       checkAdmitted(connection);
-      scope.setPeer(peer, nowMs());
+      if (!hasPeer) {
+        scope.setPeer(peer, nowMs());
+      }
       tools.counters().count("connection.opened." + connection.direction());
       scopes.put(connection.id(), scope);
       connections.add(connection, nowMs());
@@ -517,17 +578,22 @@ public final class ConnectionAdmission implements Inbound {
     return tools.clock().nowMs();
   }
 
-  private SubstreamHandler substreamHandler(PeerId peer, Limits.ConnectionScope scope) {
+  private boolean supports(String protocol) {
+    boolean supported =
+        self.inbound().supports(protocol)
+            || (authenticator != null && authenticator.serves(protocol));
+    if (!supported) {
+      tools.counters().count("substream.unknown_protocol");
+    }
+    return supported;
+  }
+
+  private SubstreamHandler substreamHandler(
+      Connection connection, Limits.ConnectionScope scope, CompletableFuture<Void> registered) {
     return new SubstreamHandler() {
       @Override
       public boolean supports(String protocol) {
-        boolean supported =
-            self.inbound().supports(protocol)
-                || (authenticator != null && authenticator.serves(protocol));
-        if (!supported) {
-          tools.counters().count("substream.unknown_protocol");
-        }
-        return supported;
+        return ConnectionAdmission.this.supports(protocol);
       }
 
       @Override
@@ -538,12 +604,18 @@ public final class ConnectionAdmission implements Inbound {
           return;
         }
         if (authenticator != null && authenticator.serves(substream.protocol())) {
-          var unused = authenticator.respond(substream);
-          return;
+          var unused = authenticator.respond(substream, () -> {});
+        } else if (registered.isDone() || connection.isEarly()) {
+          dispatch(substream);
+        } else {
+          var unused = registered.thenRun(() -> dispatch(substream));
         }
-        connections.addNegotiatedProtocol(peer, substream.protocol());
-        self.inbound().dispatch(substream);
       }
     };
+  }
+
+  private void dispatch(Substream substream) {
+    connections.addNegotiatedProtocol(substream.connection().remotePeer(), substream.protocol());
+    self.inbound().dispatch(substream);
   }
 }

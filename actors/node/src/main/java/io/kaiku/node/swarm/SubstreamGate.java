@@ -9,6 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Holds back the inbound substreams of a connection until its peer is authenticated. They are not
@@ -19,6 +21,7 @@ import java.util.concurrent.CompletableFuture;
  */
 final class SubstreamGate implements SubstreamHandler {
   private static final int MAX_HELD = 64;
+  private static final String QUIC = "quic";
 
   /** Completes when the remote peer has read this peer's response to its handshake. */
   final CompletableFuture<Boolean> responded = new CompletableFuture<>();
@@ -26,17 +29,23 @@ final class SubstreamGate implements SubstreamHandler {
   /** Completes when this peer may speak, or with the reason why the dialer is refused. */
   final CompletableFuture<Optional<String>> introduced = new CompletableFuture<>();
 
+  /** Completes, with no reason for a refusal, if the remote peer's request alone admits it. */
+  final CompletableFuture<Optional<String>> proven = new CompletableFuture<>();
+
   private final Authenticator authenticator;
   private final Connection connection;
-  private final SubstreamHandler admitted;
+  private final Predicate<String> isSupported;
   private final List<Substream> held = new ArrayList<>();
-  private boolean isOpen;
+
+  /** Null until the gate is open. */
+  private @Nullable SubstreamHandler admitted;
+
   private boolean hasHandshake;
 
-  SubstreamGate(Authenticator authenticator, Connection connection, SubstreamHandler admitted) {
+  SubstreamGate(Authenticator authenticator, Connection connection, Predicate<String> isSupported) {
     this.authenticator = authenticator;
     this.connection = connection;
-    this.admitted = admitted;
+    this.isSupported = isSupported;
   }
 
   /** Returns whether the remote peer has dialed, and is not yet known to belong to the network. */
@@ -50,23 +59,35 @@ final class SubstreamGate implements SubstreamHandler {
     if (authenticator.serves(protocol)) {
       return true;
     }
-    // A peer with a certificate proposes nothing else before it has had its response.
-    introduced.complete(Optional.of(Authenticator.NO_CERTIFICATE));
-    return !isStranger() && admitted.supports(protocol);
+    if (!isStranger()) {
+      return isSupported.test(protocol);
+    }
+    // A peer with a certificate proposes its handshake first, but QUIC may reorder substreams.
+    // Accepting every protocol discloses none.
+    boolean mayFollowHandshake;
+    synchronized (this) {
+      mayFollowHandshake =
+          admitted == null && (hasHandshake || connection.facts().transport().equals(QUIC));
+    }
+    if (!mayFollowHandshake) {
+      introduced.complete(Optional.of(Authenticator.NO_CERTIFICATE));
+    }
+    return mayFollowHandshake;
   }
 
   @Override
   public void opened(Substream substream) {
     Runnable action;
     synchronized (this) {
-      if (isOpen) {
-        action = () -> admitted.opened(substream);
+      SubstreamHandler handler = admitted;
+      if (handler != null) {
+        action = () -> handler.opened(substream);
       } else if (authenticator.serves(substream.protocol()) && !hasHandshake) {
         hasHandshake = true;
         action = () -> respond(substream);
       } else if (held.size() < MAX_HELD) {
         held.add(substream);
-        return;
+        action = () -> refuseIfFirst(substream);
       } else {
         action = () -> substream.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
       }
@@ -74,19 +95,34 @@ final class SubstreamGate implements SubstreamHandler {
     action.run();
   }
 
+  private void refuseIfFirst(Substream substream) {
+    if (substream.id() == 0) {
+      introduced.complete(Optional.of(Authenticator.NO_CERTIFICATE));
+    }
+  }
+
   private void respond(Substream substream) {
     var unused = substream.closed().thenRun(() -> responded.complete(true));
-    var unusedRefusal = authenticator.respond(substream).thenAccept(introduced::complete);
+    var unusedRefusal =
+        authenticator
+            .respond(substream, () -> proven.complete(Optional.empty()))
+            .thenAccept(introduced::complete);
   }
 
   /** Passes on the held substreams and all later ones. It must run on the connection's loop. */
-  void open() {
+  void open(SubstreamHandler handler) {
     List<Substream> waiting;
     synchronized (this) {
-      isOpen = true;
+      admitted = handler;
       waiting = List.copyOf(held);
       held.clear();
     }
-    waiting.forEach(admitted::opened);
+    for (Substream substream : waiting) {
+      if (isSupported.test(substream.protocol())) {
+        handler.opened(substream);
+      } else {
+        substream.reset(ErrorCode.PROTOCOL_NEGOTIATION_FAILED);
+      }
+    }
   }
 }

@@ -29,6 +29,7 @@ import io.kaiku.swarm.limits.RefusedException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
@@ -83,6 +84,72 @@ public final class Swarm {
             SwarmException.causeOf(cause) instanceof TransportException.ConnectionClosed
                 ? dialUnlimited(peer).thenCompose(connection -> open(connection, protocols))
                 : first);
+  }
+
+  /**
+   * Opens a substream for a protocol that the peer is known to support, without waiting for the
+   * negotiation. If the peer is not connected, it takes a connection that is still {@linkplain
+   * #arriving arriving}. The substream ends if that connection fails, even if another succeeds.
+   *
+   * @param isIdempotent whether what is sent may be replayed
+   */
+  public CompletionStage<Substream> openAhead(PeerId peer, String protocol, boolean isIdempotent) {
+    Optional<Connection> known = state.usableConnection(peer).filter(one -> !one.limited());
+    if (known.isEmpty()) {
+      known = arriving(peer, isIdempotent);
+      known.ifPresent(admission.arrivals::markUsed);
+    }
+    CompletionStage<Connection> ready =
+        known.isPresent()
+            ? CompletableFuture.completedStage(known.get())
+            : dialAhead(peer, isIdempotent);
+    CompletionStage<Substream> first =
+        ready
+            .thenCompose(connection -> connection.openKnown(protocol))
+            .thenApply(admission::admitOutbound);
+    return first.exceptionallyCompose(
+        cause ->
+            SwarmException.causeOf(cause) instanceof TransportException.ConnectionClosed
+                ? open(peer, List.of(protocol))
+                : first);
+  }
+
+  private CompletionStage<Connection> dialAhead(PeerId peer, boolean isIdempotent) {
+    var dialed = new CompletableFuture<Void>();
+    CompletableFuture<Void> arrival = nextArrival(Set.of(peer), dialed);
+    CompletionStage<Connection> admitted = dialUnlimited(peer);
+    var unused = admitted.whenComplete((connection, failure) -> dialed.complete(null));
+    return arrival.thenCompose(
+        done -> {
+          Optional<Connection> ahead = arriving(peer, isIdempotent);
+          ahead.ifPresent(admission.arrivals::markUsed);
+          return ahead.map(CompletableFuture::completedStage).orElse(admitted);
+        });
+  }
+
+  /**
+   * Returns a dialed connection that can already carry a request, although it is not yet admitted.
+   *
+   * @param mayBeEarly whether it may be {@linkplain Connection#isEarly early}
+   */
+  public Optional<Connection> arriving(PeerId peer, boolean mayBeEarly) {
+    return admission.arrivals.find(peer, mayBeEarly);
+  }
+
+  /**
+   * Returns the outcome of a connection that is {@link #arriving}. It fails with the cause of a
+   * refusal.
+   */
+  public CompletionStage<?> admissionOf(Connection connection) {
+    return admission.arrivals.admissionOf(connection);
+  }
+
+  /**
+   * Returns a future that completes when a connection to one of some peers begins {@link
+   * #arriving}, or with a stage. Cancel it if it is no longer needed.
+   */
+  public CompletableFuture<Void> nextArrival(Set<PeerId> peers, CompletionStage<?> otherwise) {
+    return admission.arrivals.next(peers, otherwise);
   }
 
   private CompletionStage<Connection> dialUnlimited(PeerId peer) {

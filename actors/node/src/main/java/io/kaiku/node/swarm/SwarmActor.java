@@ -367,7 +367,7 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
       }
       case DialEvent.CloseConnection(long attempt) -> {
         Connection late = established.remove(attempt);
-        if (late != null) {
+        if (late != null && !swarm.admission().arrivals.wasUsed(late)) {
           connections.close(
               late, new Reason(ErrorCode.SUPPLANTED, "another connection was established first"));
         }
@@ -444,12 +444,12 @@ public final class SwarmActor extends AbstractMatchingBehavior<SwarmActor.Comman
           .findFirst()
           .ifPresent(decision -> LOG.debug("to reach {}, {}", expected.get(), decision));
     }
-    Dial dial = Dial.to(address);
+    Dial dial = swarm.settings.resumesSessions() ? Dial.to(address).resuming() : Dial.to(address);
     PendingDial pending = transport.get().dial(expected.map(dial::expecting).orElse(dial));
     attempts.put(attempt, pending);
     var unused =
         pending
-            .connection()
+            .early()
             .thenCompose(swarm.admission()::admitOutbound)
             .whenComplete(
                 (connection, cause) -> execute(() -> onAttemptEnded(attempt, connection, cause)));

@@ -31,6 +31,7 @@ public record SwarmSettings(
     List<Multiaddr> announce,
     Duration identifyTimeout,
     DialConfig dial,
+    boolean resumesSessions,
     DialPolicy dialPolicy,
     PrunerConfig pruning,
     AccessPolicy access,

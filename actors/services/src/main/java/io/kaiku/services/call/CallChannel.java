@@ -9,6 +9,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Condition;
@@ -23,6 +24,8 @@ abstract class CallChannel {
   /** The size of the queued frames at which a write blocks. */
   static final int MAX_QUEUED_BYTES = 256 << 10;
 
+  private static final CompletableFuture<?> ADMITTED = CompletableFuture.completedFuture(null);
+
   // Not a monitor, which would pin the carrier of a blocked virtual thread on JDK 21.
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition writable = lock.newCondition();
@@ -34,6 +37,12 @@ abstract class CallChannel {
   private final Deque<Inbound> inbox = new ArrayDeque<>(2);
   private Runnable onAbort = () -> {};
   private final AtomicReference<@Nullable Runnable> onReadable = new AtomicReference<>();
+
+  /**
+   * The admission of its connection, which a call need not await. It is set before the first call.
+   */
+  CompletableFuture<?> admission = ADMITTED;
+
   private boolean ended;
   private boolean discarding;
   private volatile @Nullable Status failure;

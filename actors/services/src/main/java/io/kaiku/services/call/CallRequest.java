@@ -65,6 +65,11 @@ public record CallRequest(
         Bytes.EMPTY);
   }
 
+  /** Returns whether the request may be sent as early data. */
+  boolean mayBeReplayed() {
+    return idempotent && end;
+  }
+
   /** Returns this request for one peer. */
   public CallRequest to(PeerId peer) {
     return to(peer, servers);

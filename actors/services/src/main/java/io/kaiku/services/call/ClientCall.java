@@ -1,9 +1,11 @@
 package io.kaiku.services.call;
 
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.protocol.Registration;
+import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.services.core.CallFrame;
 import io.kaiku.services.core.Status;
 import java.util.ArrayDeque;
@@ -12,6 +14,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -50,6 +53,11 @@ public final class ClientCall implements PendingCall {
 
   /** Whether the latest attempt has shared its substream. */
   private boolean multiplexed;
+
+  /**
+   * Whether the latest attempt has failed with the handshake or the admission of its connection.
+   */
+  private boolean hasFailedEarly;
 
   /**
    * The resources of the call at one replica. The thread that removes it from {@link #current}
@@ -233,10 +241,12 @@ public final class ClientCall implements PendingCall {
         // The calls of a replica that is merely busy must not overflow to one with other types.
         allowsLastResort &= unavailable || selection.lastResort();
         // A replica gets a second turn if it may only have closed an idle substream, or if its
-        // queue is full. In the latter case, the call waits here for a permit.
+        // queue is full. In the latter case, the call waits here for a permit. After a failed
+        // handshake, another of its addresses may still work.
         if (multiplexed && failed.code() == Status.RESOURCE_EXHAUSTED) {
           mayMultiplex = false;
-        } else if (!(unavailable && failed.notTaken() && triedOnce.add(replica.peer))) {
+        } else if (!hasFailedEarly
+            && !(unavailable && failed.notTaken() && triedOnce.add(replica.peer))) {
           tried.add(replica.peer);
         }
         last = failure;
@@ -252,6 +262,7 @@ public final class ClientCall implements PendingCall {
 
   /** Sends the request to one replica. It fails only if no message has been received. */
   private void attempt(CalledReplica replica, boolean lastResort) throws CallFailure {
+    hasFailedEarly = false;
     server = replica.peer;
     CallChannel channel = sentAhead;
     boolean isSent = channel != null;
@@ -290,8 +301,23 @@ public final class ClientCall implements PendingCall {
       }
     } catch (CallFailure failure) {
       abort(failure.status());
-      throw failure;
+      throw explain(failure, channel.admission);
     }
+  }
+
+  /** Replaces the failure of a call whose connection was never admitted by the cause of that. */
+  private CallFailure explain(CallFailure failure, CompletableFuture<?> admission)
+      throws CallFailure {
+    if (cancellation != null
+        || failure.status().notTaken()
+        || !request.deadline().await(admission)
+        || !admission.isCompletedExceptionally()) {
+      return failure;
+    }
+    hasFailedEarly = true;
+    return new CallFailure(
+        Status.of(
+            Status.UNAVAILABLE, Causes.describe(SwarmException.causeOf(admission.exceptionNow()))));
   }
 
   private void sendRequest(CalledReplica replica, CallChannel channel, boolean lastResort) {

@@ -79,7 +79,7 @@ public final class ServiceClient {
   }
 
   /** The result of one choice, with the replica's count of open calls raised if there is one. */
-  private record Outlook(@Nullable Selection selection, boolean isPending) {}
+  private record Outlook(@Nullable Selection selection, boolean isPending, Set<PeerId> awaited) {}
 
   /** A peer that may be called. Its data centre is empty if it has sent no offer. */
   private record Provider(PeerId peer, String dataCentre, List<Multiaddr> addresses) {}
@@ -184,8 +184,7 @@ public final class ServiceClient {
         return null;
       }
       if (outlook.isPending) {
-        var unused =
-            request.deadline().min(Deadline.inMs(ReplicaDialer.OVERDUE_AFTER_MS)).await(dialed);
+        awaitConnection(request, outlook.awaited, dialed);
       } else if (lookedUp) {
         return null;
       } else {
@@ -193,6 +192,28 @@ public final class ServiceClient {
         lookUpUntilAnswered(request);
       }
     }
+  }
+
+  private void awaitConnection(
+      CallRequest request, Set<PeerId> peers, CompletableFuture<Void> dialed) throws CallFailure {
+    CompletableFuture<Void> change = swarm.nextArrival(peers, dialed);
+    try {
+      if (peers.stream().noneMatch(peer -> isArriving(peer, request, peers.size()))) {
+        var unused =
+            request.deadline().min(Deadline.inMs(ReplicaDialer.OVERDUE_AFTER_MS)).await(change);
+      }
+    } finally {
+      change.cancel(false);
+    }
+  }
+
+  /**
+   * Returns whether a request may take a connection that is not yet admitted. An early connection
+   * does not show that its replica is alive, so it is taken only if there is no other replica.
+   */
+  private boolean isArriving(PeerId peer, CallRequest request, int replicaCount) {
+    return !request.resumable()
+        && swarm.arriving(peer, request.mayBeReplayed() && replicaCount == 1).isPresent();
   }
 
   /** Like {@link #select} for a first attempt, but returns null instead of waiting. */
@@ -215,18 +236,19 @@ public final class ServiceClient {
   private Outlook choose(CallRequest request, Set<PeerId> tried, boolean allowsLastResort) {
     CalledReplica target = tried.isEmpty() ? connectedTarget(request) : null;
     if (target != null) {
-      return new Outlook(new Selection(target, false), false);
+      return new Outlook(new Selection(target, false), false, Set.of());
     }
     Map<PeerId, Provider> providers = new HashMap<>();
     List<Candidate> candidates = new ArrayList<>();
     List<Candidate> refusing = new ArrayList<>();
-    for (Provider provider : providers(request, false)) {
-      if (!tried.contains(provider.peer)) {
-        providers.put(provider.peer, provider);
-        CalledReplica known = replicas.get(provider.peer);
-        boolean refuses = known != null && known.hasRefused(request.declaration());
-        (refuses ? refusing : candidates).add(candidateOf(provider));
-      }
+    List<Provider> untried = providers(request, false);
+    untried.removeIf(provider -> tried.contains(provider.peer));
+    for (Provider provider : untried) {
+      providers.put(provider.peer, provider);
+      CalledReplica known = replicas.get(provider.peer);
+      boolean refuses = known != null && known.hasRefused(request.declaration());
+      (refuses ? refusing : candidates)
+          .add(candidateOf(provider, isArriving(provider.peer, request, untried.size())));
     }
     Choice choice = chooseAndDial(candidates, providers);
     boolean lastResort =
@@ -244,9 +266,9 @@ public final class ServiceClient {
                 replica.onChosen(request.deadline());
                 return replica;
               });
-      return new Outlook(new Selection(chosen, lastResort), false);
+      return new Outlook(new Selection(chosen, lastResort), false, Set.of());
     }
-    return new Outlook(null, choice.pending());
+    return new Outlook(null, choice.pending(), providers.keySet());
   }
 
   /** Counts a call as open at its only target, if that has been called before and needs no dial. */
@@ -316,10 +338,15 @@ public final class ServiceClient {
       return local.connectLocally(self);
     }
     CompletableFuture<CallChannel> opened =
-        openSubstream(replica.peer, request.resumable())
+        openSubstream(replica.peer, request)
             .thenApply(
-                substream ->
-                    NetworkChannel.start(substream, limits.maxMessageBytes(), replica.budget))
+                substream -> {
+                  CallChannel channel =
+                      NetworkChannel.start(substream, limits.maxMessageBytes(), replica.budget);
+                  channel.admission =
+                      swarm.admissionOf(substream.connection()).toCompletableFuture();
+                  return channel;
+                })
             .toCompletableFuture();
     boolean inTime = false;
     try {
@@ -349,9 +376,15 @@ public final class ServiceClient {
   }
 
   /** Falls back to a plain substream if the server does not accept resumable calls. */
-  private CompletionStage<Substream> openSubstream(PeerId peer, boolean resumable) {
-    if (!resumable || !ServiceProtocols.isFramed(protocol)) {
-      return swarm.open(peer, List.of(protocol));
+  private CompletionStage<Substream> openSubstream(PeerId peer, CallRequest request) {
+    boolean isFramed = ServiceProtocols.isFramed(protocol);
+    if (!request.resumable() || !isFramed) {
+      // A peer without the protocol would take an unframed message for the next proposal.
+      return isFramed
+              || environment.directory().index().providersOf(claim).stream()
+                  .anyMatch(offer -> offer.peer().equals(peer))
+          ? swarm.openAhead(peer, protocol, request.mayBeReplayed())
+          : swarm.open(peer, List.of(protocol));
     }
     CompletionStage<Substream> first = environment.resumption().streams().open(peer, protocol);
     return first.exceptionallyCompose(
@@ -476,7 +509,7 @@ public final class ServiceClient {
     return found;
   }
 
-  private Candidate candidateOf(Provider provider) {
+  private Candidate candidateOf(Provider provider, boolean isArriving) {
     CalledReplica replica = replicas.get(provider.peer);
     Connection connection =
         swarm
@@ -493,7 +526,7 @@ public final class ServiceClient {
       }
     }
     Link link =
-        connection != null || provider.peer.equals(self)
+        connection != null || isArriving || provider.peer.equals(self)
             ? Link.CONNECTED
             : environment.dialer().linkOf(provider.peer);
     boolean suspect =

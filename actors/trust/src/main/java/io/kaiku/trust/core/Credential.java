@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * @param expiresMs the end of the statement or of a certificate, whichever is earlier
  * @param isTimeless whether the certificates never expire. The statement's times then only order
  *     the credentials of a peer, and {@code expiresMs} is a time of the verifier's own clock
+ * @param holdsSubstreams whether the peer holds the substreams that follow a stranger's handshake.
+ *     Release 1.2 refuses the connection instead
  */
 public record Credential(
     PeerId peer,
@@ -33,6 +35,7 @@ public record Credential(
     long issuedMs,
     long expiresMs,
     boolean isTimeless,
+    boolean holdsSubstreams,
     Bytes encoded) {
 
   /** The size limit of an encoded credential. */
@@ -51,6 +54,7 @@ public record Credential(
             .setCertificateHash(ProtoBytes.toByteString(hashOf(signer.chain().getFirst())))
             .setIssuedMs(nowMs)
             .setExpiresMs(nowMs + LIFETIME_MS)
+            .setHoldsSubstreams(true)
             .build();
     SignedEnvelope envelope =
         SignedEnvelope.seal(peer, DOMAIN, Bytes.EMPTY, ProtoBytes.encode(statement));
@@ -92,6 +96,7 @@ public record Credential(
             ? nowMs + LIFETIME_MS
             : Math.min(statement.getExpiresMs(), chain.expiresMs()),
         chain.isTimeless(),
+        statement.getHoldsSubstreams(),
         encoded.compact());
   }
 
@@ -105,7 +110,15 @@ public record Credential(
   Credential passedOn(long remainingMs, long nowMs) {
     long endMs = remainingMs < 0 ? issuedMs + LIFETIME_MS : nowMs + remainingMs;
     return isTimeless
-        ? new Credential(peer, service, serial, issuedMs, Math.min(expiresMs, endMs), true, encoded)
+        ? new Credential(
+            peer,
+            service,
+            serial,
+            issuedMs,
+            Math.min(expiresMs, endMs),
+            true,
+            holdsSubstreams,
+            encoded)
         : this;
   }
 

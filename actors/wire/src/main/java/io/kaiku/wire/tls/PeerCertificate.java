@@ -93,8 +93,9 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
    *
    * @param key the peer's identity key
    * @param network the network name that the peer declared, or empty if it declared none
+   * @param notAfter the end of the certificate's validity
    */
-  public record VerifiedIdentity(PublicKey key, String network) {}
+  public record VerifiedIdentity(PublicKey key, String network, Instant notAfter) {}
 
   /**
    * Generates a new key and a certificate for it.
@@ -184,7 +185,7 @@ public record PeerCertificate(X509Certificate certificate, PrivateKey key) {
       if (signedKey.size() != 2 || !key.verify(signed, octets(signedKey, 1))) {
         throw invalid("the identity key did not sign the certificate's key");
       }
-      return new VerifiedIdentity(key, network(extensions));
+      return new VerifiedIdentity(key, network(extensions), instant(validity, 1));
     } catch (MalformedException
         | GeneralSecurityException
         | IOException
