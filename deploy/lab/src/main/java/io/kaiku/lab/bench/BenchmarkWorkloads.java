@@ -279,6 +279,12 @@ final class BenchmarkWorkloads {
         new Metric("firstByteMillis", "ms to the first response", false);
     private static final int COUNT = 100;
 
+    @Option(
+        names = "--reconnect",
+        description =
+            "Let the same Kaiku peers connect in each round. Other contenders still have new keys.")
+    private boolean reconnects;
+
     @Override
     List<Metric> metrics() {
       return List.of(PER_SECOND, PER_CPU_SECOND, FIRST_BYTE);
@@ -286,7 +292,8 @@ final class BenchmarkWorkloads {
 
     @Override
     Map<Metric, Double> round(Participant participant) {
-      participant.client.execute("dialers " + COUNT);
+      boolean reuses = reconnects && participant.contender.name().equals(Contender.KAIKU);
+      participant.client.execute((reuses ? "redialers " : "dialers ") + COUNT);
       double before = participant.totalCpuSeconds();
       JsonNode result = participant.client.execute("handshakes " + participant.address);
       return Map.of(

@@ -95,6 +95,10 @@ public final class WorkerCommand implements Callable<Integer> {
         dialers().prepareDialers(Integer.parseInt(words.getLast()));
         yield JsonFields.event("prepared");
       }
+      case "redialers" -> {
+        dialers().prepareReconnections(Integer.parseInt(words.getLast()));
+        yield JsonFields.event("prepared");
+      }
       case "handshakes" -> {
         var durations =
             dialers().runHandshakes(words.getLast(), EchoRequests.PROTOCOL, EchoRequests::send);

@@ -9,14 +9,17 @@ import io.kaiku.identify.actor.PingModule;
 import io.kaiku.identify.actor.PingSettings;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
+import io.kaiku.kernel.machine.Reason;
 import io.kaiku.node.NodeTransports;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.PeerHandle;
 import io.kaiku.node.PeerSettings;
 import io.kaiku.node.PeerSupervisor;
 import io.kaiku.node.config.PekkoSettings;
+import io.kaiku.node.protocol.PeerState;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.trust.TrustFiles;
 import io.kaiku.trust.TrustModule;
@@ -64,6 +67,28 @@ public final class DialerPool {
   public void prepareDialers(int count) {
     inBatches(dialers, dialers.size(), PeerHandle::stop, "stopping");
     dialers = start(count);
+  }
+
+  /**
+   * Disconnects the prepared peers, so that {@link #runHandshakes} reconnects them. The first call
+   * starts them.
+   */
+  public void prepareReconnections(int count) {
+    if (dialers.isEmpty()) {
+      dialers = start(count);
+    }
+    for (PeerHandle dialer : dialers) {
+      for (PeerState remote : dialer.swarm().peers()) {
+        dialer
+            .swarm()
+            .disconnect(remote.peer(), new Reason(ErrorCode.NO_ERROR, "the round is over"));
+        remote
+            .connections()
+            .forEach(
+                connection ->
+                    CommandFutures.await(connection.closed(), "disconnecting", TIMEOUT_S));
+      }
+    }
   }
 
   /**
