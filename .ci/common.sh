@@ -15,7 +15,7 @@ install_packages() {
     apt-get update -qq
     DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends \
       chromium coturn curl docker.io docker-compose e2fsprogs iproute2 iptables jq libc-l10n libfaketime \
-      microsocks miniupnpd-nftables nftables postgresql prometheus python3 python3-venv shellcheck strace > /dev/null
+      microsocks miniupnpd-nftables nftables postgresql prometheus python3 python3-venv shellcheck socat strace > /dev/null
   fi
 }
 

@@ -151,6 +151,11 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>com.fazecast</groupId>
+      <artifactId>jSerialComm</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2-mvstore</artifactId>
       <scope>test</scope>
@@ -288,6 +293,7 @@
             <include>io/kaiku/kernel/id/PublicKey.java</include>
             <include>io/kaiku/kernel/id/package-info.java</include>
             <include>io/kaiku/kernel/machine/*.java</include>
+            <include>io/kaiku/kernel/net/ByteLink.java</include>
             <include>io/kaiku/kernel/net/Circuits.java</include>
             <include>io/kaiku/kernel/net/Connection.java</include>
             <include>io/kaiku/kernel/net/Datagrams.java</include>

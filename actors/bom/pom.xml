@@ -228,6 +228,11 @@
       </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-payments</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
         <artifactId>kaiku-records</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -363,6 +368,11 @@
         <artifactId>AmazonCorrettoCryptoProvider</artifactId>
         <version>2.5.0</version>
         <classifier>linux-aarch_64</classifier>
+      </dependency>
+      <dependency>
+        <groupId>com.fazecast</groupId>
+        <artifactId>jSerialComm</artifactId>
+        <version>2.11.4</version>
       </dependency>
       <dependency>
         <groupId>com.esotericsoftware</groupId>

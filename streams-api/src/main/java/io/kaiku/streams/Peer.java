@@ -17,6 +17,7 @@ import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolInUseException;
 import io.kaiku.node.protocol.ProtocolModule;
 import io.kaiku.node.swarm.Authorizers;
+import io.kaiku.node.swarm.Tolls;
 import io.kaiku.shaping.MeteredSubstream;
 import io.kaiku.streams.datagram.PeerDatagrams;
 import io.kaiku.streams.internal.AddressParser;
@@ -437,6 +438,12 @@ public final class Peer implements AutoCloseable {
    */
   public Registration acceptResumable(Consumer<PeerSubstream> handler, String... protocols) {
     List<String> served = List.of(protocols);
+    if (served.stream().anyMatch(protocol -> Tolls.isGuarded(runtime.handle().swarm(), protocol))) {
+      throw new KaikuException.Misconfigured(
+          "acceptResumable",
+          "one of " + served + " is sold, and a resumable substream cannot be paid for",
+          "serve it with accept or handle");
+    }
     try {
       return runtime.resumption().streams().handle(served, admitting(handler))::close;
     } catch (ProtocolInUseException e) {

@@ -9,6 +9,7 @@ import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.kernel.net.ByteLink;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -76,6 +77,7 @@ public final class PeerBuilder {
   private final List<List<Multiaddr>> seeds = new ArrayList<>();
   private final Map<String, Validator> namespaces = new LinkedHashMap<>();
   private final Map<String, ProtocolModule<?>> customProtocols = new LinkedHashMap<>();
+  private final Map<String, ByteLink> links = new LinkedHashMap<>();
   private UnaryOperator<Routing<PeerId>> routing = UnaryOperator.identity();
   private DialPolicy dialPolicy = DialPolicy.DEFAULT;
   private @Nullable String dataCentre;
@@ -217,6 +219,31 @@ public final class PeerBuilder {
   public PeerBuilder proxy(String url) {
     var unused = ProxySettings.parse(url);
     return set(ProxyUrl.SETTING, url);
+  }
+
+  /**
+   * Makes this peer a device whose only link is a line to a neighbour, which relays its
+   * connections. It then uses no IP, and needs no seeds.
+   *
+   * @param line a serial device or the name of a {@link #link}, with its bits per second, such as
+   *     {@code /dev/ttyUSB0:115200}
+   */
+  public PeerBuilder neighbour(String line) {
+    return set("kaiku.link.neighbour", line);
+  }
+
+  /** Makes this peer the {@link #neighbour} of the devices at the other end of some lines. */
+  public PeerBuilder devices(String... lines) {
+    return set("kaiku.link.devices", Arrays.asList(lines));
+  }
+
+  /**
+   * Names a pair of streams, which {@link #neighbour} or {@link #devices} takes in place of a
+   * serial device.
+   */
+  public PeerBuilder link(String name, ByteLink link) {
+    links.put(name, Objects.requireNonNull(link, "link"));
+    return this;
   }
 
   /**
@@ -582,6 +609,7 @@ public final class PeerBuilder {
         accounting,
         List.copyOf(customProtocols.values()),
         identity,
+        Map.copyOf(links),
         dialPolicy,
         system);
   }

@@ -6,6 +6,7 @@ import io.kaiku.kademlia.core.Validator;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
+import io.kaiku.kernel.net.ByteLink;
 import io.kaiku.node.NodeTransports;
 import io.kaiku.node.PeerConfig;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -21,6 +22,7 @@ import io.kaiku.streams.internal.HomeSettings;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.streams.internal.ReloadableSettings;
 import io.kaiku.streams.internal.StreamsConfig;
+import io.kaiku.streams.internal.peer.PeerLinks;
 import io.kaiku.streams.internal.peer.PeerProtocols;
 import io.kaiku.streams.internal.peer.PeerRuntime;
 import io.kaiku.swarm.dial.DialPolicy;
@@ -56,6 +58,7 @@ record StartPlan(
     @Nullable Accounting accounting,
     List<ProtocolModule<?>> modules,
     @Nullable Supplier<Identity> identity,
+    Map<String, ByteLink> links,
     DialPolicy dialPolicy,
     Optional<ActorSystem<?>> system) {
 
@@ -102,6 +105,8 @@ record StartPlan(
     } else if (Ticket.configured(kaiku.getConfig("trust")).isPresent()) {
       HomeSettings.checkDht(all);
     }
+    var lines = new PeerLinks(all, links);
+    node = lines.listening(node);
     NodeTransports.check(all);
     var unused = kaiku.getBoolean("node.native-crypto");
     extensions().forEach(extension -> extension.check(kaiku));
@@ -128,8 +133,9 @@ record StartPlan(
         protocols,
         keyPair,
         identity == null && node.dataFolder().isEmpty(),
-        dialPolicy,
-        chosenSeeds);
+        lines.dialPolicy(dialPolicy),
+        lines.seeds(chosenSeeds),
+        lines);
   }
 
   private static List<List<Multiaddr>> seedsOfTicket(Config kaiku) {

@@ -79,10 +79,19 @@ public final class NatTraversal {
 
     RelaySettings relay = RelaySettings.parse(kaiku.getConfig("relay"));
     addIf(true, new RelayClientModule(relay, allowPrivate));
-    relayService =
-        standbyDrainTime.isPresent() && !relay.serviceEnabled()
-            ? addIf(true, RelayServiceModule.standby(relay, traffic, standbyDrainTime.get()))
-            : addIf(relay.serviceEnabled(), new RelayServiceModule(relay, traffic));
+    boolean hasDevices = !kaiku.getStringList("link.devices").isEmpty();
+    if (relay.serviceEnabled() || (standbyDrainTime.isEmpty() && !hasDevices)) {
+      relayService = addIf(relay.serviceEnabled(), new RelayServiceModule(relay, traffic));
+    } else if (standbyDrainTime.isEmpty()) {
+      relayService = addIf(true, RelayServiceModule.forDevices(relay, traffic));
+    } else if (!hasDevices) {
+      relayService =
+          addIf(true, RelayServiceModule.standby(relay, traffic, standbyDrainTime.get()));
+    } else {
+      throw new IllegalArgumentException(
+          "kaiku.link.devices needs a relay that always serves: turn kaiku.standby.enabled off, or"
+              + " kaiku.relay.serve.enabled on");
+    }
 
     AutonatSettings autonat = AutonatSettings.parse(kaiku.getConfig("autonat"));
     addIf(autonat.clientEnabled(), new AutonatClientModule(autonat));

@@ -2,7 +2,9 @@ package io.kaiku.netty;
 
 import io.kaiku.kernel.crypto.NativeCrypto;
 import io.kaiku.kernel.id.Identity;
+import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Circuits;
+import io.kaiku.kernel.net.Line;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.proxy.ProxyUrl;
@@ -19,6 +21,7 @@ import io.kaiku.netty.dns.RefusingResolver;
 import io.kaiku.netty.engine.IoEngine;
 import io.kaiku.netty.engine.NativeLibrary;
 import io.kaiku.netty.socket.ByteStreamTransport;
+import io.kaiku.netty.socket.LinkTransport;
 import io.kaiku.netty.socket.MemoryChannelType;
 import io.kaiku.netty.socket.NettyCircuitUpgrader;
 import io.kaiku.netty.socket.QuicTransport;
@@ -54,6 +57,8 @@ import java.util.function.Supplier;
 public final class NettyTransports {
   private static final String UNUSABLE_TRANSPORT =
       "an optional transport on the class path is skipped, because it cannot be loaded: ";
+
+  private static final long LINK_KEEP_ALIVE_MS = 20_000;
 
   private final NettyConfig config;
   private final TransportObserver observer;
@@ -168,6 +173,26 @@ public final class NettyTransports {
   public Transport quic(Identity identity, String network) {
     return new QuicTransport(
         environment(identity, network), new Libp2pQuic(() -> new QuicTls(identity, network)));
+  }
+
+  /**
+   * Creates the transport of one line.
+   *
+   * @param direction whether the peer dials or listens on it
+   */
+  public Transport link(Identity identity, String network, Line line, Direction direction) {
+    NettyConfig slow = config.forSlowLine(LINK_KEEP_ALIVE_MS);
+    var environment =
+        new TransportEnvironment(
+            identity,
+            network,
+            engine,
+            socketLoops,
+            slow,
+            resolver,
+            () -> new SharedConnectionState(identity, network, slow, observer, memory));
+    return new LinkTransport(
+        environment, new Libp2pQuic(() -> new QuicTls(identity, network)), line, direction);
   }
 
   /**

@@ -126,7 +126,8 @@ public final class Membership {
 
   private void checkKeyCovers(Multiaddr address) throws RefusedException {
     boolean webRtc = address.has(Protocol.WEBRTC_DIRECT);
-    if (keys.isPresent() && (webRtc || address.has(Protocol.QUIC_V1))) {
+    if (keys.isPresent()
+        && (webRtc || address.has(Protocol.QUIC_V1) || address.has(Protocol.LINK))) {
       String detail =
           (webRtc ? "WebRTC" : "QUIC")
               + " cannot be protected by "

@@ -4,7 +4,9 @@ import com.typesafe.config.Config;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.machine.Direction;
+import io.kaiku.kernel.net.ByteLink;
 import io.kaiku.kernel.net.Circuits;
+import io.kaiku.kernel.net.Line;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.netty.NettyTransports;
@@ -12,6 +14,7 @@ import io.kaiku.netty.config.NettyConfig;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.netty.dns.RefusingResolver;
 import io.kaiku.netty.engine.AllocatorEvents;
+import io.kaiku.netty.link.SerialDevice;
 import io.kaiku.node.concurrent.AnchoredClock;
 import io.kaiku.node.config.ConfigValues;
 import io.kaiku.node.config.TransportConfigParser;
@@ -21,6 +24,7 @@ import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.metrics.RateLimitedLog;
 import io.kaiku.swarm.limits.Limits;
 import io.kaiku.wire.pnet.NetworkKey;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -124,6 +128,47 @@ public final class NodeTransports implements TransportFactory {
         return NodeTransports.this.memory();
       }
     };
+  }
+
+  /**
+   * Returns a factory for a peer with links.
+   *
+   * @param neighbour the line that replaces all other transports, if there is one
+   * @param devices the lines on which the peer listens
+   */
+  public TransportFactory withLinks(Optional<Line> neighbour, List<Line> devices) {
+    return new TransportFactory() {
+      @Override
+      public Transports create(Identity identity, String network, Supplier<List<NetworkKey>> keys) {
+        List<Transport> all =
+            new ArrayList<>(
+                neighbour.isPresent()
+                    ? List.of(netty.link(identity, network, neighbour.get(), Direction.OUTBOUND))
+                    : NodeTransports.this.create(identity, network, keys).all());
+        devices.forEach(line -> all.add(netty.link(identity, network, line, Direction.INBOUND)));
+        return new Transports(
+            all, neighbour.isPresent() ? RefusingResolver.INSTANCE : netty.resolver());
+      }
+
+      @Override
+      public Optional<Circuits> circuits(Identity identity, String network) {
+        return NodeTransports.this.circuits(identity, network);
+      }
+
+      @Override
+      public Optional<Limits.Use> memory() {
+        return NodeTransports.this.memory();
+      }
+    };
+  }
+
+  /**
+   * Returns the link of a serial device, or fails if there is no such device. It needs jSerialComm.
+   */
+  public static ByteLink serialDevice(String name, int bitsPerSecond) throws IOException {
+    var device = new SerialDevice(name, bitsPerSecond);
+    device.check();
+    return device;
   }
 
   /** Shuts down the event loops, and aborts any remaining connections. */

@@ -76,7 +76,10 @@ public final class CertificateAuthenticator implements Authenticator {
     boolean isListed = authorizer().isMember(peer) || authorizer().admitsAnyone();
     var result = new CompletableFuture<Optional<String>>();
     Registration timer =
-        trust.tools.alarms().in(TIMEOUT_MS, () -> result.complete(Optional.of(TOO_LATE)));
+        trust
+            .tools
+            .alarms()
+            .in(Authenticator.timeoutMs(connection), () -> result.complete(Optional.of(TOO_LATE)));
     // Other implementations may not tolerate a request before protocol negotiation has finished.
     CompletionStage<Substream> opened =
         isListed && authorizer().serviceOf(peer) == null
@@ -98,7 +101,8 @@ public final class CertificateAuthenticator implements Authenticator {
   private CompletionStage<Optional<String>> exchange(
       Substream substream, PeerId peer, Runnable onRequested) {
     var stream = new FramedStream(substream, Handshake.MAX_RESPONSE_BYTES);
-    var unused = stream.deadline(trust.tools.alarms(), 2 * TIMEOUT_MS);
+    var unused =
+        stream.deadline(trust.tools.alarms(), 2 * Authenticator.timeoutMs(substream.connection()));
     stream.write(trust.update(Handshake::request).encode());
     if (trust.credentialOf(peer).filter(Credential::holdsSubstreams).isPresent()) {
       onRequested.run();
@@ -175,7 +179,8 @@ public final class CertificateAuthenticator implements Authenticator {
   public CompletionStage<Optional<String>> respond(Substream substream, Runnable onProven) {
     PeerId peer = substream.connection().remotePeer();
     var stream = new FramedStream(substream, Handshake.MAX_REQUEST_BYTES);
-    var unusedDeadline = stream.deadline(trust.tools.alarms(), TIMEOUT_MS);
+    var unusedDeadline =
+        stream.deadline(trust.tools.alarms(), Authenticator.timeoutMs(substream.connection()));
     var refusal = new CompletableFuture<Optional<String>>();
     var unused =
         stream

@@ -30,6 +30,7 @@ record PeerFactory(
         trust { ticket = off, ticket-file = "" }
         durable { keep = [], catalogue.enabled = off }
         identify.share-addresses = off
+        link { neighbour = "", devices = [] }
         swarm.dial.resume-sessions = off
         peers { enabled = off, data-centre = "" }
         border { enabled = off, use = off }

@@ -153,8 +153,8 @@ class PersonaTest {
     String revealing =
         "kaiku { dht.instances.lan { mode = server, protocol = \"/lan/kad/1.0.0\" },"
             + " dht.instances.wan { mode = server, protocol = \"/wan/kad/1.0.0\" },"
-            + " relay.auto-relays = 2, relay.serve.enabled = on, uplink.relays = [\"127.0.0.1:1\"]"
-            + " }";
+            + " swarm.dial.resume-sessions = on, relay.auto-relays = 2, relay.serve.enabled = on,"
+            + " uplink.relays = [\"127.0.0.1:1\"] }";
     Channel topic = Channel.topic("calls", fixture.address);
     Peer transport =
         fixture
@@ -166,6 +166,7 @@ class PersonaTest {
     assertThat(transport.settings())
         .containsEntry("kaiku.relay.auto-relays", "0")
         .containsEntry("kaiku.uplink.relays", "[]")
+        .containsEntry("kaiku.swarm.dial.resume-sessions", "\"off\"")
         .containsEntry("kaiku.relay.serve.enabled", "\"off\"");
     assertThat(
             Double.parseDouble(

@@ -196,6 +196,7 @@ class CallbackContextTest {
         operation("Peer.open", () -> peer.open(other, ECHO)),
         operation("Peer.openLimited", () -> peer.openLimited(other, ECHO)),
         operation("Peer.openResumable", () -> peer.openResumable(other, ECHO)),
+        operation("Peer.openIdempotent", () -> peer.openIdempotent(other, ECHO)),
         operation("Peer.openDatagrams", () -> peer.openDatagrams(other, DATAGRAMS)),
         operation(
             "Peer.flow",

@@ -7,7 +7,10 @@ public enum AddressScope {
    * /memory}.
    */
   LOOPBACK,
-  /** Reachable only on the same link: 169.254/16, fe80::/10 and names under {@code .local}. */
+  /**
+   * Reachable only on the same link: 169.254/16, fe80::/10, names under {@code .local} and {@code
+   * /link}.
+   */
   LINK_LOCAL,
   /**
    * Reachable within one site or behind one carrier-grade NAT: RFC 1918, 100.64/10 and fc00::/7.

@@ -52,6 +52,12 @@ public enum Protocol {
   HTTP(480, "http"),
   HTTP_PATH(481, "http-path", Protocol.VARIABLE, ValueCodec.HTTP_PATH),
   MEMORY(777, "memory", 8, ValueCodec.MEMORY),
+
+  /**
+   * A serial device or a pair of streams, by its local name. The code is from the range for private
+   * use, and such an address is never advertised.
+   */
+  LINK(0x30_4b4c, "link", Protocol.VARIABLE, ValueCodec.HTTP_PATH),
   PLAINTEXT_V2(7367777, "plaintextv2");
 
   /** The size of a protocol whose values have a varint length prefix. */

@@ -74,6 +74,7 @@ final class ScopeClassifier {
       case IP4, IP6 -> ofIp(Bytes.wrap(first.ip().getAddress()));
       case DNS, DNS4, DNS6, DNSADDR -> ofName(first.text());
       case UNIX, MEMORY -> AddressScope.LOOPBACK;
+      case LINK -> AddressScope.LINK_LOCAL;
       case ONION, ONION3, GARLIC32, GARLIC64 -> AddressScope.OVERLAY;
       default -> AddressScope.NONE;
     };

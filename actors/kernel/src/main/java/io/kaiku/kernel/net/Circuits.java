@@ -27,4 +27,9 @@ public interface Circuits {
    * @param inbound admits the circuit and receives the upgraded connection
    */
   void accept(Substream circuit, Multiaddr remote, boolean limited, Inbound inbound);
+
+  /** Returns the upgrader for circuits over a slow line, which their relay watches for them. */
+  default Circuits slow() {
+    return this;
+  }
 }

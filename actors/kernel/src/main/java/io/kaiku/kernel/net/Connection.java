@@ -101,6 +101,14 @@ public interface Connection {
   }
 
   /**
+   * Returns whether the connection runs over the {@link Line} of a device, directly or as a
+   * circuit.
+   */
+  default boolean slow() {
+    return facts().transport().equals(Line.TRANSPORT);
+  }
+
+  /**
    * Opens a substream and negotiates its protocol with multistream-select 1.0.0. The first protocol
    * in the list that the remote peer supports is selected.
    *

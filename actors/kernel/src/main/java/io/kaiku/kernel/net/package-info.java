@@ -16,10 +16,10 @@
  * subscribers receive {@link io.kaiku.kernel.net.SubstreamResetException} in {@code onError}. Both
  * carry the libp2p error code.
  *
- * <p><b>Partly API:</b> {@code Circuits}, {@code Connection}, {@code Datagrams}, {@code Dial},
- * {@code End}, {@code Inbound}, {@code Listener}, {@code NameResolver}, {@code PendingDial}, {@code
- * Role}, {@code StunPorts}, {@code Substream}, {@code SubstreamHandler}, {@code
- * SubstreamResetException}, {@code Transport}. All other types are internal.
+ * <p><b>Partly API:</b> {@code ByteLink}, {@code Circuits}, {@code Connection}, {@code Datagrams},
+ * {@code Dial}, {@code End}, {@code Inbound}, {@code Listener}, {@code NameResolver}, {@code
+ * PendingDial}, {@code Role}, {@code StunPorts}, {@code Substream}, {@code SubstreamHandler},
+ * {@code SubstreamResetException}, {@code Transport}. All other types are internal.
  */
 @org.jspecify.annotations.NullMarked
 package io.kaiku.kernel.net;

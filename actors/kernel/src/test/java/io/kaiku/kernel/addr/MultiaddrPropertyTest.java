@@ -92,7 +92,7 @@ class MultiaddrPropertyTest {
       case IPCIDR -> Component.of(protocol, bytes(random, 1));
       case TCP, UDP, DCCP, SCTP -> Component.of(protocol, bytes(random, 2));
       case MEMORY -> Component.of(protocol, bytes(random, 8));
-      case DNS, DNS4, DNS6, DNSADDR, SNI, IP6ZONE ->
+      case DNS, DNS4, DNS6, DNSADDR, SNI, IP6ZONE, LINK ->
           Component.of(protocol, Bytes.utf8("host-%25_" + random.nextInt(100) + ".example"));
       case P2P -> Component.of(protocol, Bytes.fromHex("1220").concat(bytes(random, 32)));
       case ONION -> Component.of(protocol, bytes(random, 11).concat(Bytes.fromHex("01")));

@@ -74,6 +74,20 @@ public record NettyConfig(
         security, preferTls, threads, sockets, raised, substreams, yamux, webSocket);
   }
 
+  /** Returns these settings for a slow line, on which each step may take half a minute. */
+  public NettyConfig forSlowLine(long minKeepAliveMs) {
+    long minMs = 30_000;
+    var raised =
+        new TimeoutConfig(
+            Math.max(timeouts.connectMs(), minMs),
+            Math.max(timeouts.upgradeMs(), minMs),
+            Math.max(timeouts.negotiationMs(), minMs),
+            timeouts.lingerMs(),
+            Math.max(timeouts.keepAliveMs(), minKeepAliveMs));
+    return new NettyConfig(
+        security, preferTls, threads, sockets, raised, substreams, yamux, webSocket);
+  }
+
   static void require(boolean condition, String rule) {
     if (!condition) {
       throw new IllegalArgumentException("transport settings: " + rule);

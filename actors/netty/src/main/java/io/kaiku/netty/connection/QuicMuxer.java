@@ -1,5 +1,6 @@
 package io.kaiku.netty.connection;
 
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.limit.Backoff;
 import io.kaiku.kernel.machine.Direction;
@@ -120,7 +121,10 @@ final class QuicMuxer extends ChannelInboundHandlerAdapter implements Muxer {
     this.config = raw.context().config().yamux();
     this.memory = new MemoryReservation(raw.context().memory(), 0);
     this.datagrams = new QuicDatagrams(owner, this, channel);
-    this.intervalMs = Math.min(MAX_INTERVAL_MS, raw.context().config().timeouts().keepAliveMs());
+    long keepAliveMs = raw.context().config().timeouts().keepAliveMs();
+    // On a link, one packet can take seconds, and only Kaiku is at the other end.
+    this.intervalMs =
+        raw.remote().has(Protocol.LINK) ? keepAliveMs : Math.min(MAX_INTERVAL_MS, keepAliveMs);
   }
 
   /** Starts the keep-alive timer. */

@@ -8,6 +8,7 @@ import io.kaiku.kernel.net.Circuits;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Dial;
 import io.kaiku.kernel.net.Inbound;
+import io.kaiku.kernel.net.Line;
 import io.kaiku.kernel.net.PendingDial;
 import io.kaiku.kernel.net.Role;
 import io.kaiku.kernel.net.Substream;
@@ -24,12 +25,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Upgrades a peer's relay circuits to connections, with Noise or TLS and Yamux, as for sockets. */
 public final class NettyCircuitUpgrader implements Circuits {
   private static final Multiaddr CIRCUIT = Multiaddr.of("/p2p-circuit");
 
+  /** A ping can wait behind a full window, which takes a line of 9,600 bit/s minutes. */
+  private static final long SLOW_KEEP_ALIVE_MS = 1_800_000;
+
   private final Supplier<SharedConnectionState> newContext;
+  private final String transport;
   private final Map<EventLoop, SharedConnectionState> contexts = new ConcurrentHashMap<>();
 
   /**
@@ -38,13 +44,38 @@ public final class NettyCircuitUpgrader implements Circuits {
    */
   private final ChannelRegistry channels = new ChannelRegistry();
 
+  private @Nullable Circuits slow;
+
   /**
    * Creates the upgrader of one peer.
    *
    * @param newContext creates the state that the peer's connections share on one event loop
    */
   public NettyCircuitUpgrader(Supplier<SharedConnectionState> newContext) {
+    this(newContext, "relay");
+  }
+
+  private NettyCircuitUpgrader(Supplier<SharedConnectionState> newContext, String transport) {
     this.newContext = newContext;
+    this.transport = transport;
+  }
+
+  @Override
+  public synchronized Circuits slow() {
+    if (slow == null) {
+      slow =
+          new NettyCircuitUpgrader(
+              () -> {
+                SharedConnectionState usual = newContext.get();
+                return new SharedConnectionState(
+                    usual.offer(),
+                    usual.config().forSlowLine(SLOW_KEEP_ALIVE_MS),
+                    usual.observer(),
+                    usual.memory());
+              },
+              Line.TRANSPORT);
+    }
+    return slow;
   }
 
   @Override
@@ -90,7 +121,7 @@ public final class NettyCircuitUpgrader implements Circuits {
     return new RawConnection(
         channel,
         contexts.computeIfAbsent(channel.substreamEventLoop(), absent -> newContext.get()),
-        "relay",
+        transport,
         direction,
         direction == Direction.OUTBOUND ? Role.INITIATOR : Role.RESPONDER,
         relay.remoteAddress().withPeerId(relay.remotePeer()).encapsulate(CIRCUIT),

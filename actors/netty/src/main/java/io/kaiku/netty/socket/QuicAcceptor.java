@@ -37,7 +37,7 @@ final class QuicAcceptor implements QuicConnectionIdGenerator {
    */
   private static final int RETRY_THRESHOLD = 64;
 
-  private final QuicTransport transport;
+  private final AbstractQuicTransport transport;
   private final QuicEndpoint endpoint;
   private final RetryTokenHandler tokens;
   private final QuicHeaderParser headers = new QuicHeaderParser(QuicEndpoint.ID_LENGTH);
@@ -57,7 +57,7 @@ final class QuicAcceptor implements QuicConnectionIdGenerator {
 
   private long windowStartNanos = System.nanoTime();
 
-  QuicAcceptor(QuicTransport transport, QuicEndpoint endpoint, SecureRandom random) {
+  QuicAcceptor(AbstractQuicTransport transport, QuicEndpoint endpoint, SecureRandom random) {
     this.transport = transport;
     this.endpoint = endpoint;
     this.tokens = new RetryTokenHandler(random);

@@ -81,7 +81,7 @@ final class QuicEndpoint extends ChannelDuplexHandler implements Executor {
    */
   private static final int MAX_HANDSHAKE_TASKS = 4;
 
-  private final QuicTransport transport;
+  private final AbstractQuicTransport transport;
   private final QuicApplication application;
 
   /** Routes by connection ID tag. */
@@ -111,7 +111,7 @@ final class QuicEndpoint extends ChannelDuplexHandler implements Executor {
    *
    * @param accepts whether the endpoint accepts inbound connections
    */
-  QuicEndpoint(QuicTransport transport, QuicApplication application, boolean accepts) {
+  QuicEndpoint(AbstractQuicTransport transport, QuicApplication application, boolean accepts) {
     this.transport = transport;
     this.application = application;
     this.acceptor = accepts ? new QuicAcceptor(transport, this, random) : null;
@@ -143,7 +143,7 @@ final class QuicEndpoint extends ChannelDuplexHandler implements Executor {
     Optional<SharedQuicConfig> shared =
         acceptor != null ? Optional.empty() : SharedQuicConfig.of(application.name(), builder);
     if (shared.isPresent()) {
-      shared.get().addCodec(pipeline, engines, ID_LENGTH, QuicTransport.FLUSH_STRATEGY);
+      shared.get().addCodec(pipeline, engines, ID_LENGTH, AbstractQuicTransport.FLUSH_STRATEGY);
     } else {
       pipeline.addLast(builder.sslEngineProvider(engines).build());
     }
@@ -474,7 +474,9 @@ final class QuicEndpoint extends ChannelDuplexHandler implements Executor {
         .eventLoop()
         .execute(
             () -> {
-              if (connections == 0 && (acceptor == null || !acceptor.isListening())) {
+              if (connections == 0
+                  && !transport.keepsUnusedChannel()
+                  && (acceptor == null || !acceptor.isListening())) {
                 ChannelOperations.close(channel());
               }
             });

@@ -10,16 +10,9 @@ import io.kaiku.kernel.net.Listener;
 import io.kaiku.kernel.net.NameResolver;
 import io.kaiku.kernel.net.StunPorts;
 import io.kaiku.kernel.net.TransportException;
-import io.kaiku.netty.config.NettyConfig;
-import io.kaiku.netty.config.NettyConfig.TimeoutConfig;
 import io.kaiku.netty.connection.QuicApplication;
-import io.kaiku.netty.connection.QuicHandshake;
-import io.kaiku.netty.connection.QuicInternals;
 import io.kaiku.netty.engine.ChannelOperations;
 import io.kaiku.netty.engine.IoEngine;
-import io.kaiku.netty.engine.NativeLibrary;
-import io.kaiku.netty.engine.NettyVersion;
-import io.kaiku.wire.yamux.YamuxConfig;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
@@ -35,9 +28,6 @@ import io.netty.channel.socket.DatagramChannelConfig;
 import io.netty.channel.socket.DatagramPacket;
 import io.netty.channel.socket.SocketProtocolFamily;
 import io.netty.channel.unix.SegmentedDatagramPacket;
-import io.netty.handler.codec.quic.FlushStrategy;
-import io.netty.handler.codec.quic.Quic;
-import io.netty.handler.codec.quic.QuicCodecBuilder;
 import io.netty.handler.codec.quic.SegmentedDatagramPacketAllocator;
 import java.io.IOException;
 import java.net.Inet6Address;
@@ -50,30 +40,13 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A transport over QUIC version 1, for one {@link QuicApplication}. Dials use a listening port if a
  * suitable one exists; otherwise each dial gets its own port.
  */
-public final class QuicTransport extends AbstractTransport {
-  /** QUIC's idle timeout. It applies in addition to the muxer's keep-alive check. */
-  private static final long IDLE_TIMEOUT_SECONDS = 30;
-
-  /** Initial flow-control window of a connection. The codec grows it as needed. */
-  private static final long CONNECTION_WINDOW = 1 << 20;
-
-  /** Initial flow-control window of a unidirectional stream, which carries only control frames. */
-  private static final long UNIDIRECTIONAL_WINDOW = 16 * 1024;
-
-  /** Length of the codec's send and receive queues for datagrams; excess ones are dropped. */
-  private static final int DATAGRAM_QUEUE_LENGTH = 256;
-
-  static final FlushStrategy FLUSH_STRATEGY = FlushStrategy.afterNumBytes(64 * 1024);
-
+public final class QuicTransport extends AbstractQuicTransport {
   private static final int GSO_SEGMENTS = 40;
 
   /** Datagrams read in one loop, so that they are acknowledged together and not one by one. */
@@ -90,23 +63,22 @@ public final class QuicTransport extends AbstractTransport {
 
   private final IoEngine engine;
   private final EventLoopGroup loops;
-  private final NettyConfig config;
+
   private final NameResolver resolver;
-  private final QuicApplication application;
+
   private final List<BoundEndpoint> listening = new CopyOnWriteArrayList<>();
   private final StunDemultiplexer stun;
-  private final AtomicBoolean internalsChecked = new AtomicBoolean();
 
   private record BoundEndpoint(QuicEndpoint socket, Channel channel, InetSocketAddress address) {}
 
   /** Creates the transport of one peer. */
   public QuicTransport(TransportEnvironment environment, QuicApplication application) {
-    super(environment.newContext());
+    super(environment, application);
     this.engine = environment.engine();
     this.loops = environment.loops();
-    this.config = environment.config();
+
     this.resolver = environment.resolver();
-    this.application = application;
+
     this.stun = new StunDemultiplexer(engine, this::addressOf);
   }
 
@@ -146,29 +118,10 @@ public final class QuicTransport extends AbstractTransport {
 
   @Override
   AbstractDial newDial(Dial dial) {
-    return new QuicDial(dial);
+    return new PortDial(dial);
   }
 
-  // Called by endpoints.
-
-  TimeoutConfig timeouts() {
-    return config.timeouts();
-  }
-
-  /** Applies the settings that the server and client codecs share. */
-  <B extends QuicCodecBuilder<B>> B configure(B codec) {
-    return codec
-        .maxIdleTimeout(IDLE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
-        .initialMaxData(CONNECTION_WINDOW)
-        .initialMaxStreamDataBidirectionalLocal(YamuxConfig.INITIAL_WINDOW)
-        .initialMaxStreamDataBidirectionalRemote(YamuxConfig.INITIAL_WINDOW)
-        .initialMaxStreamsBidirectional(config.yamux().limits().maxInboundStreams())
-        .initialMaxStreamsUnidirectional(application.maxUnidirectionalStreams())
-        .initialMaxStreamDataUnidirectional(UNIDIRECTIONAL_WINDOW)
-        .datagram(DATAGRAM_QUEUE_LENGTH, DATAGRAM_QUEUE_LENGTH)
-        .flushStrategy(FLUSH_STRATEGY);
-  }
-
+  @Override
   SegmentedDatagramPacketAllocator segmentAllocator() {
     if (engine != IoEngine.EPOLL || !EpollDatagramChannel.isSegmentedDatagramPacketSupported()) {
       return SegmentedDatagramPacketAllocator.NONE;
@@ -187,6 +140,7 @@ public final class QuicTransport extends AbstractTransport {
     };
   }
 
+  @Override
   List<Multiaddr> listenAddresses(InetSocketAddress bound) {
     Multiaddr hashes = application.certificateHashes();
     return SocketAddresses.reachableIps(bound.getAddress(), engine.ip6OnlyOption().isPresent())
@@ -195,6 +149,7 @@ public final class QuicTransport extends AbstractTransport {
         .toList();
   }
 
+  @Override
   Multiaddr addressOf(InetSocketAddress socket) {
     return Multiaddr.of(socket.getAddress(), Protocol.UDP, socket.getPort())
         .encapsulate(application.suffix());
@@ -222,16 +177,6 @@ public final class QuicTransport extends AbstractTransport {
     }
   }
 
-  /** Returns why QUIC is unavailable on this host, or null if it is available. */
-  private static @Nullable Throwable unavailabilityCause() {
-    Optional<String> outdated = NettyVersion.quicProblem();
-    if (outdated.isPresent()) {
-      return new IllegalStateException(outdated.get());
-    }
-    Throwable cause = Quic.unavailabilityCause();
-    return cause == null ? null : NativeLibrary.QUIC.unavailable(cause);
-  }
-
   private void warnIfBufferIsSmall(Channel socket) {
     int actual = ((DatagramChannelConfig) socket.config()).getReceiveBufferSize();
     if (actual < SOCKET_BUFFER) {
@@ -249,14 +194,6 @@ public final class QuicTransport extends AbstractTransport {
     return "Linux".equals(System.getProperty("os.name"))
         ? "sysctl -w net.core.rmem_max=" + SOCKET_BUFFER + " net.core.wmem_max=" + SOCKET_BUFFER
         : "raise the limit for UDP socket buffers to " + SOCKET_BUFFER + " bytes";
-  }
-
-  private QuicEndpoint newEndpoint(EventLoop loop, boolean accepts) {
-    application.prepare();
-    if (internalsChecked.compareAndSet(false, true)) {
-      QuicInternals.warning().ifPresent(contextOf(loop).observer()::onWarning);
-    }
-    return new QuicEndpoint(this, application, accepts);
   }
 
   @Override
@@ -346,26 +283,9 @@ public final class QuicTransport extends AbstractTransport {
         : List.of();
   }
 
-  private final class QuicDial extends AbstractDial {
-    private @Nullable QuicHandshake handshake;
-
-    QuicDial(Dial dial) {
+  private final class PortDial extends QuicDial {
+    PortDial(Dial dial) {
       super(dial);
-    }
-
-    @Override
-    @Nullable Channel channel() {
-      return handshake == null ? null : handshake.channel();
-    }
-
-    @Override
-    public void cancel() {
-      abort(new TransportException.Cancelled(dial.address()));
-    }
-
-    @Override
-    public void onFailure(TransportException failure) {
-      result.completeExceptionally(failure);
     }
 
     @Override
@@ -412,25 +332,6 @@ public final class QuicTransport extends AbstractTransport {
               channels().remove(connected.channel());
               onFailure(new TransportException.Refused(dial.address(), connected.cause()));
             }
-          });
-    }
-
-    private void startHandshake(QuicEndpoint socket, InetSocketAddress to) {
-      if (!result.isDone()) {
-        QuicHandshake started = socket.dial(dial, to, this);
-        handshake = started;
-        channels()
-            .add(started.channel(), () -> abort(new TransportException.TransportClosed(name())));
-      }
-    }
-
-    private void abort(TransportException failure) {
-      onLoop(
-          () -> {
-            if (handshake != null) {
-              handshake.fail(failure);
-            }
-            onFailure(failure);
           });
     }
   }

@@ -208,11 +208,20 @@ final class ActivePeers<C, M, T> {
     }
     long newestId = state.connections().stream().mapToLong(Connection::id).max().orElse(0);
     ActivePeer active = peers.get(peer);
+    Connection preferred = state.connections().getFirst();
+    if (active != null && active.link.slow() && !preferred.slow()) {
+      startDraining(peer, active);
+      removePeer(peer);
+      active = null;
+    }
     if (active == null) {
-      Connection preferred = state.connections().getFirst();
       PeerLink link =
           new PeerLink(
-              preferred.direction(), protocol, preferred.limited(), preferred.remoteAddress());
+              preferred.direction(),
+              protocol,
+              preferred.limited(),
+              preferred.remoteAddress(),
+              preferred.slow());
       peers.put(peer, new ActivePeer(state.epoch(), link, newestId));
       carrier.peerUp(peer, link);
       machine.accept(new In.PeerUp<>(peer, link));

@@ -18,6 +18,11 @@ public interface Authenticator {
   /** The time that a peer has to show its certificate. */
   long TIMEOUT_MS = 10_000;
 
+  /** Returns the time for an exchange. A slow line needs minutes for a large policy. */
+  static long timeoutMs(Connection connection) {
+    return connection.slow() ? 30 * TIMEOUT_MS : TIMEOUT_MS;
+  }
+
   /** Why a peer that does not run the handshake is refused. */
   String NO_CERTIFICATE =
       "it has no certificate; give it a ticket from `kaiku ticket` or list it in"

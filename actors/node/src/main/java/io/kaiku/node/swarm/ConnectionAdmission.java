@@ -92,6 +92,9 @@ public final class ConnectionAdmission implements Inbound {
 
   final Arrivals arrivals = new Arrivals();
 
+  /** See {@link Tolls#guard}. */
+  final Set<String> guarded = ConcurrentHashMap.newKeySet();
+
   private AccessPolicy policy;
   private volatile boolean closed;
 
@@ -361,7 +364,8 @@ public final class ConnectionAdmission implements Inbound {
     if (gate.isStranger()) {
       Runnable onTimeout = () -> gate.introduced.complete(Optional.of(Authenticator.TOO_LATE));
       var unusedTimer =
-          gate.introduced.thenRun(tools.alarms().in(Authenticator.TIMEOUT_MS, onTimeout)::close);
+          gate.introduced.thenRun(
+              tools.alarms().in(Authenticator.timeoutMs(connection), onTimeout)::close);
       // The handshake then reports why the connection has ended.
       var unused = connection.closed().thenRun(() -> gate.introduced.complete(Optional.empty()));
     } else {
@@ -616,6 +620,11 @@ public final class ConnectionAdmission implements Inbound {
 
   private void dispatch(Substream substream) {
     connections.addNegotiatedProtocol(substream.connection().remotePeer(), substream.protocol());
-    self.inbound().dispatch(substream);
+    if (guarded.contains(substream.protocol())) {
+      tools.counters().count("substream.refused.unpaid");
+      substream.reset(ErrorCode.GATED);
+    } else {
+      self.inbound().dispatch(substream);
+    }
   }
 }

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SubstreamGate implements SubstreamHandler {
   private static final int MAX_HELD = 64;
-  private static final String QUIC = "quic";
+  private static final List<String> OVER_QUIC = List.of("quic", "link");
 
   /** Completes when the remote peer has read this peer's response to its handshake. */
   final CompletableFuture<Boolean> responded = new CompletableFuture<>();
@@ -67,7 +67,7 @@ final class SubstreamGate implements SubstreamHandler {
     boolean mayFollowHandshake;
     synchronized (this) {
       mayFollowHandshake =
-          admitted == null && (hasHandshake || connection.facts().transport().equals(QUIC));
+          admitted == null && (hasHandshake || OVER_QUIC.contains(connection.facts().transport()));
     }
     if (!mayFollowHandshake) {
       introduced.complete(Optional.of(Authenticator.NO_CERTIFICATE));

@@ -34,6 +34,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * The network interface of a local peer for protocol modules: it dials peers, opens and accepts
@@ -94,6 +95,9 @@ public final class Swarm {
    * @param isIdempotent whether what is sent may be replayed
    */
   public CompletionStage<Substream> openAhead(PeerId peer, String protocol, boolean isIdempotent) {
+    if (state.openers.containsKey(protocol)) {
+      return open(peer, List.of(protocol));
+    }
     Optional<Connection> known = state.usableConnection(peer).filter(one -> !one.limited());
     if (known.isEmpty()) {
       known = arriving(peer, isIdempotent);
@@ -197,6 +201,23 @@ public final class Swarm {
    * protocol. Otherwise it records the negotiated protocol as supported.
    */
   private CompletionStage<Substream> open(Connection connection, List<String> protocols) {
+    return openPaid(connection, protocols, () -> openPlain(connection, protocols));
+  }
+
+  /** Tries the {@linkplain Tolls#openBy opener} of the first protocol, if it has one. */
+  private CompletionStage<Substream> openPaid(
+      Connection connection,
+      List<String> protocols,
+      Supplier<CompletionStage<Substream>> otherwise) {
+    var opener = protocols.isEmpty() ? null : state.openers.get(protocols.getFirst());
+    return opener == null
+        ? otherwise.get()
+        : opener
+            .apply(connection)
+            .thenCompose(paid -> paid.map(CompletableFuture::completedStage).orElseGet(otherwise));
+  }
+
+  private CompletionStage<Substream> openPlain(Connection connection, List<String> protocols) {
     PeerId peer = connection.remotePeer();
     boolean supported =
         protocols.size() == 1

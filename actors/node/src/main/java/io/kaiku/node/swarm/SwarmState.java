@@ -8,6 +8,7 @@ import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.Listener;
+import io.kaiku.kernel.net.Substream;
 import io.kaiku.kernel.net.Transport;
 import io.kaiku.kernel.net.TransportException;
 import io.kaiku.node.metrics.MetricNames;
@@ -67,6 +68,10 @@ public final class SwarmState {
 
   /** The address of the site whose border nodes this peer uses; see {@link Sites#setHome}. */
   volatile @Nullable Multiaddr homeSite;
+
+  /** See {@link Tolls#openBy}. */
+  final Map<String, Function<Connection, CompletionStage<Optional<Substream>>>> openers =
+      new ConcurrentHashMap<>();
 
   private final LocalPeer self;
   private final ConnectionManager connections;

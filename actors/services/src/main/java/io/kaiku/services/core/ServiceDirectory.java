@@ -9,6 +9,7 @@ import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
+import io.kaiku.kernel.machine.PeerLink;
 import io.kaiku.services.core.DirectoryMessage.LeasedOffer;
 import io.kaiku.services.core.OfferTable.Entry;
 import java.util.ArrayList;
@@ -134,10 +135,16 @@ public final class ServiceDirectory
    * An unanswered request: a lookup, a comparison of checksums, or a push that may include the
    * local offer of a token.
    */
-  private record Request(Neighbour to, String lookup, long token, boolean compares) {}
+  private record Request(
+      Neighbour to, String lookup, long token, boolean compares, List<LeasedOffer> ends) {
+    Request(Neighbour to, String lookup, long token, boolean compares) {
+      this(to, lookup, token, compares, List.of());
+    }
+  }
 
   private static final class Neighbour {
     final PeerId id;
+    final LineRole role;
     final TokenBucket checks;
     final ChecksumComparison comparison;
 
@@ -158,12 +165,17 @@ public final class ServiceDirectory
     /** From when it counts as a recipient of this peer's renewals again, after a failed push. */
     long reliableAtMs;
 
-    Neighbour(PeerId id, long confirmed, long nowMs) {
+    /** The offers whose end a device has yet to confirm. */
+    final Map<PeerId, LeasedOffer> ended = new LinkedHashMap<>();
+
+    Neighbour(PeerId id, LineRole role, long confirmed, long nowMs) {
       this.id = id;
+      this.role = role;
       this.confirmed = confirmed;
       this.checks = new TokenBucket(OfferTable.MAX_OFFERS, CHECKS_PER_SECOND, nowMs);
       this.comparison = new ChecksumComparison(nowMs);
       this.reliableAtMs = nowMs;
+      this.pushAtMs = nowMs;
     }
 
     void enqueue(Collection<PeerId> providers, long dueMs) {
@@ -202,6 +214,7 @@ public final class ServiceDirectory
   private boolean overflowed;
 
   private boolean joining;
+  private boolean hasGateway;
   private long lastRequest;
   private boolean ticking;
   private long nowMs;
@@ -230,7 +243,7 @@ public final class ServiceDirectory
       case In.Do(Lookup(String protocol)) -> lookUp(protocol);
       case In.Do(Suspect(PeerId provider)) -> suspect(provider);
       case In.Do(SetJoining(boolean value)) -> joining = value;
-      case In.PeerUp(var peer, var link) -> addNeighbour(peer, link.direction());
+      case In.PeerUp(var peer, var link) -> addNeighbour(peer, link);
       case In.PeerDown(var peer) -> removeNeighbour(peer);
       case In.Asked(var from, long id, var request) -> {
         merge(from, request);
@@ -259,7 +272,9 @@ public final class ServiceDirectory
       announced = local.token;
       out.emit(new Announced(announced));
     }
-    if (!ticking && !offers.peers().isEmpty()) {
+    if (!ticking
+        && (!offers.peers().isEmpty()
+            || neighbours.values().stream().anyMatch(peer -> !peer.ended.isEmpty()))) {
       ticking = true;
       out.after(TICK_MS, Timer.TICK);
     }
@@ -281,7 +296,9 @@ public final class ServiceDirectory
     seq = Math.max(seq + 1, nowMs);
     signedMs = nowMs;
     long lifetimeMs =
-        local.isEmpty() ? Leases.SHORT_MS : Leases.lifetimeMs(offers.peers().size(), random);
+        local.isEmpty()
+            ? Leases.SHORT_MS
+            : hasGateway ? Leases.MAX_MS : Leases.lifetimeMs(offers.peers().size(), random);
     ServiceOffer offer =
         ServiceOffer.sign(
             identity,
@@ -291,18 +308,22 @@ public final class ServiceDirectory
             local.services,
             local.topics,
             local.catalogue);
+    flood(self, self::equals, 0, !offers.isRenewal(offer));
     offers.put(new Entry(offer, nowMs + lifetimeMs));
-    flood(self, self::equals, 0);
   }
 
   /**
    * Sends all offers to a new neighbour. If they are many, the side that has dialed waits for those
    * of the other side, and then has few left to send. It does not wait while its own offer is new.
    */
-  private void addNeighbour(PeerId peer, Direction direction) {
-    var neighbour = new Neighbour(peer, announced, nowMs);
+  private void addNeighbour(PeerId peer, PeerLink link) {
+    var neighbour = new Neighbour(peer, LineRole.of(link), announced, nowMs);
+    if (neighbour.role == LineRole.DISTANT) {
+      return;
+    }
+    hasGateway |= neighbour.role == LineRole.GATEWAY;
     boolean waits =
-        direction == Direction.OUTBOUND
+        link.direction() == Direction.OUTBOUND
             && offers.peers().size() > FEW_OFFERS
             && announced == local.token;
     neighbour.enqueue(offers.peers(), waits ? nowMs + TICK_MS : nowMs);
@@ -313,7 +334,15 @@ public final class ServiceDirectory
    * Suspects a provider only after a tick, so that a peer that stops does not suspect all others.
    */
   private void removeNeighbour(PeerId peer) {
-    neighbours.remove(peer);
+    Neighbour left = neighbours.remove(peer);
+    if (left == null) {
+      return;
+    } else if (left.role == LineRole.GATEWAY) {
+      hasGateway = false;
+      offers.entries().stream()
+          .filter(entry -> !entry.offer.peer().equals(self))
+          .forEach(entry -> entry.expiresMs = nowMs + Leases.SHORT_MS);
+    }
     lastPeerDownMs = nowMs;
     if (offers.get(peer) != null) {
       departedMs.put(peer, nowMs);
@@ -383,6 +412,12 @@ public final class ServiceDirectory
       if (response == null) {
         from.missedPush = true;
         from.reliableAtMs = nowMs + Leases.SHORT_MS;
+      } else {
+        from.ended.values().removeAll(request.ends);
+      }
+      if (response == null && from.role != LineRole.ORDINARY) {
+        from.enqueue(offers.peers(), nowMs);
+        from.pushAtMs = nowMs + Leases.MIN_RENEWAL_MS;
       }
       from.confirmed = Math.max(from.confirmed, request.token);
       if (response != null && !from.missedPush && differenceTo(from, response) == 0) {
@@ -425,8 +460,16 @@ public final class ServiceDirectory
   }
 
   private void push(Neighbour to) {
-    if (to.pushing || to.unsent.isEmpty() || nowMs - to.pushAtMs < 0) {
+    if (to.pushing || (to.unsent.isEmpty() && to.ended.isEmpty()) || nowMs - to.pushAtMs < 0) {
       return;
+    }
+    if (!to.ended.isEmpty()) {
+      List<LeasedOffer> ends = List.of(to.ended.values().iterator().next());
+      to.pushing = true;
+      ask(new Request(to, "", 0, false, ends), ends);
+      return;
+    } else if (to.role == LineRole.GATEWAY) {
+      to.unsent.retainAll(List.of(self));
     }
     if (isDevice.test(to.id)) {
       to.unsent.removeIf(peer -> !Objects.requireNonNull(offers.get(peer)).concernsServices);
@@ -461,7 +504,9 @@ public final class ServiceDirectory
     }
     for (LeasedOffer leased : message.offers()) {
       Entry known = offers.find(leased.envelope());
-      if (known != null) {
+      if (sender.role == LineRole.GATEWAY && hold(leased)) {
+        continue;
+      } else if (known != null) {
         onDuplicate(known, leased.remainingMs(), sender);
       }
       if (known != null || leased.remainingMs() == 0) {
@@ -473,13 +518,33 @@ public final class ServiceDirectory
       }
       try {
         if (isNewer(ServiceOffer.claimedVersion(leased.envelope()))) {
-          var entry = new Entry(ServiceOffer.open(leased.envelope()), nowMs + leased.remainingMs());
+          long leaseMs = sender.role == LineRole.GATEWAY ? LineRole.HELD_MS : leased.remainingMs();
+          var entry = new Entry(ServiceOffer.open(leased.envelope()), nowMs + leaseMs);
           accept(entry, from, message.recipients());
         }
       } catch (MalformedException e) {
         out.emit(new Ignored(from, "malformed"));
         return;
       }
+    }
+  }
+
+  /**
+   * Ends or keeps the offer of another peer as a device's neighbour says, and returns whether that
+   * is all to do.
+   */
+  private boolean hold(LeasedOffer leased) {
+    try {
+      ServiceOffer.Version version = ServiceOffer.claimedVersion(leased.envelope());
+      Entry known = version.peer().equals(self) ? null : offers.get(version.peer());
+      if (known != null && leased.remainingMs() == 0) {
+        remove(version.peer());
+      } else if (known != null) {
+        known.expiresMs = nowMs + LineRole.HELD_MS;
+      }
+      return known != null && !isNewer(version);
+    } catch (MalformedException e) {
+      return false; // It is reported when it is opened.
     }
   }
 
@@ -516,7 +581,8 @@ public final class ServiceDirectory
       flood(
           offer.peer(),
           peer -> peer.equals(from) || served.contains(DirectoryMessage.tagOf(peer)),
-          delay.maxMs(offer, neighbours.size(), nowMs) - TICK_MS);
+          delay.maxMs(offer, neighbours.size(), nowMs) - TICK_MS,
+          !offers.isRenewal(offer));
       offers.put(entry);
       out.emit(new Updated(offer));
     } else {
@@ -556,18 +622,27 @@ public final class ServiceDirectory
         .findFirst();
   }
 
-  private void flood(PeerId provider, Predicate<PeerId> except, long delayMs) {
+  private void flood(PeerId provider, Predicate<PeerId> except, long delayMs, boolean isChange) {
     List<PeerId> providers = List.of(provider);
     for (Neighbour neighbour : neighbours.values()) {
-      if (!except.test(neighbour.id)) {
+      boolean isConcerned =
+          isChange || neighbour.role != LineRole.DEVICE || provider.equals(neighbour.id);
+      if (isConcerned && !except.test(neighbour.id)) {
+        neighbour.ended.remove(provider);
         neighbour.enqueue(providers, nowMs + delayMs);
       }
     }
   }
 
   private void remove(PeerId peer) {
+    var end = new LeasedOffer(Objects.requireNonNull(offers.get(peer)).offer.envelope(), 0);
     offers.remove(peer);
-    neighbours.values().forEach(neighbour -> neighbour.unsent.remove(peer));
+    for (Neighbour neighbour : neighbours.values()) {
+      neighbour.unsent.remove(peer);
+      if (neighbour.role == LineRole.DEVICE && neighbour.ended.size() < OfferTable.MAX_OFFERS) {
+        neighbour.ended.put(peer, end);
+      }
+    }
     out.emit(new Removed(peer));
   }
 
@@ -580,9 +655,9 @@ public final class ServiceDirectory
 
   /** Makes the renewal of an offer due at all peers. It has an effect once per version. */
   private void shorten(Entry entry) {
-    if (hasLongLease(entry)) {
+    if (hasLongLease(entry) && (!hasGateway || entry.offer.peer().equals(self))) {
       entry.expiresMs = nowMs + Leases.GRACE_MS;
-      flood(entry.offer.peer(), self::equals, 0);
+      flood(entry.offer.peer(), self::equals, 0, false);
     }
   }
 
@@ -627,7 +702,7 @@ public final class ServiceDirectory
   }
 
   private void compareIfDue(Neighbour with) {
-    if (with.comparison.startIfDue(nowMs)) {
+    if (with.role == LineRole.ORDINARY && with.comparison.startIfDue(nowMs)) {
       if (with.missedPush) {
         with.missedPush = false;
         with.enqueue(offers.peers(), nowMs);

@@ -1,5 +1,6 @@
 package io.kaiku.trust.core;
 
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -40,6 +41,9 @@ public final class TrustExchange
   private static final long REQUEST_TIMEOUT_MS = 2_000;
   private static final long REPAIR_MS = 30_000;
   private static final int MAX_QUICK_PUSHES = 4;
+
+  /** A neighbour behind a slow line takes part in one of this many repairs. */
+  private static final int REPAIRS_PER_SLOW_REPAIR = 20;
 
   /** The most offers of a neighbour that wait. A repair brings the others later. */
   private static final int MAX_PENDING_OFFERS = 16_384;
@@ -108,6 +112,14 @@ public final class TrustExchange
 
     /** How often it has been pushed the policy since it last reported a new version. */
     int unanswered;
+
+    final boolean isSlow;
+    final boolean isDirect;
+
+    Neighbour(PeerLink link) {
+      isSlow = link.slow();
+      isDirect = !link.address().has(Protocol.P2P_CIRCUIT);
+    }
   }
 
   /**
@@ -133,7 +145,7 @@ public final class TrustExchange
       }
       case In.PeerUp(PeerId peer, PeerLink link) -> {
         forget(peer);
-        neighbours.put(peer, new Neighbour());
+        neighbours.put(peer, new Neighbour(link));
         out.send(peer, message(Kind.RESTART));
       }
       case In.PeerDown(PeerId peer) -> forget(peer);
@@ -276,8 +288,13 @@ public final class TrustExchange
     List<Offer> offers = own == null ? List.of() : List.of(new Offer(self, own.issuedMs()));
     int turn = neighbours.isEmpty() ? 0 : Math.floorMod(repairs++, neighbours.size());
     for (var entry : neighbours.entrySet()) {
-      entry.getValue().pushed = 0;
-      entry.getValue().cursor = turn-- == 0 ? 0 : entry.getValue().cursor;
+      Neighbour neighbour = entry.getValue();
+      boolean hasTurn = turn-- == 0;
+      if (neighbour.isSlow && repairs % REPAIRS_PER_SLOW_REPAIR != 0) {
+        continue;
+      }
+      neighbour.pushed = 0;
+      neighbour.cursor = hasTurn || (neighbour.isSlow && neighbour.isDirect) ? 0 : neighbour.cursor;
       out.send(entry.getKey(), message(Kind.PLAIN).withOffers(offers));
     }
   }

@@ -61,6 +61,7 @@ public final class KeeperOptions {
     }
     if (!options.hasListenAddresses()
         && !options.hasProxy()
+        && !options.isDevice()
         && settings.getValue(LISTEN).equals(ConfigFactory.defaultReference().getValue(LISTEN))
         && ConfigFactory.defaultOverrides().withOnlyPath(LISTEN).isEmpty()) {
       builder.listen(options.wildcardAddresses(DEFAULT_PORT));

@@ -60,6 +60,21 @@ public final class PeerOptions {
   private @Nullable String proxy;
 
   @Option(
+      names = "--neighbour",
+      paramLabel = "DEVICE:RATE",
+      description =
+          "Use no IP, and reach all peers through the one at the other end of this serial line,"
+              + " such as /dev/ttyUSB0:115200.")
+  private @Nullable String neighbour;
+
+  @Option(
+      names = "--device",
+      paramLabel = "DEVICE:RATE",
+      description =
+          "Be the neighbour of the peer at the other end of this serial line. Repeatable.")
+  private List<String> devices = new ArrayList<>();
+
+  @Option(
       names = "--seed",
       paramLabel = "ADDR",
       arity = "1..*",
@@ -270,7 +285,9 @@ public final class PeerOptions {
     if (!listen.isEmpty()) {
       return builder;
     }
-    return defaultListen.length > 0 && hasProxy() ? builder : builder.listen(defaultListen);
+    return defaultListen.length > 0 && (hasProxy() || isDevice())
+        ? builder
+        : builder.listen(defaultListen);
   }
 
   /** Returns a builder as {@link #builder(String...)} does. */
@@ -336,6 +353,12 @@ public final class PeerOptions {
     }
     if (proxy != null) {
       builder.proxy(proxy);
+    }
+    if (neighbour != null) {
+      builder.neighbour(neighbour);
+    }
+    if (!devices.isEmpty()) {
+      builder.devices(devices.toArray(String[]::new));
     }
     if (dataDirectory != null) {
       builder.dataFolder(dataDirectory);
@@ -470,10 +493,15 @@ public final class PeerOptions {
   /** Returns whether {@code --seed} or a ticket gives the peer a seed. */
   public boolean hasSeeds() {
     try {
-      return !seeds().isEmpty();
+      return !seeds().isEmpty() || isDevice();
     } catch (UnusableFileException e) {
       return true; // The start reports it.
     }
+  }
+
+  /** Returns whether the peer has only the line to a neighbour. */
+  public boolean isDevice() {
+    return neighbour != null || !settings().getString("kaiku.link.neighbour").isEmpty();
   }
 
   private Config trustSettings() {
@@ -518,6 +546,10 @@ public final class PeerOptions {
 
   /** Returns whether the peer can dial, discover or accept any other peer. */
   public boolean canFindPeers() {
-    return mdns || !rendezvousPoints.isEmpty() || hasSeeds() || !listen.isEmpty();
+    return mdns
+        || !rendezvousPoints.isEmpty()
+        || hasSeeds()
+        || !listen.isEmpty()
+        || !devices.isEmpty();
   }
 }

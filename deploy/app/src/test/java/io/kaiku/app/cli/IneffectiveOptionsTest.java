@@ -100,7 +100,7 @@ class IneffectiveOptionsTest {
       subject subscription sum telemetry to to-kafka topic trusted-peer type union unlimited uplink
       uplink-service upload valid-days valid-for verbose version via when-full without-log writer
       open open-for ticket-file withdraw-revocations yes every-site-writes home-site if key-expiry
-      limit prefix
+      limit prefix neighbour device
       """;
 
   @AutoClose private final CapturedLog log = CapturedLog.warningsOf(OptionDefaults.class);

@@ -14,6 +14,7 @@ import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.error.ErrorCode;
+import io.kaiku.kernel.machine.Direction;
 import io.kaiku.kernel.net.Connection;
 import io.kaiku.kernel.net.End;
 import io.kaiku.kernel.net.SubstreamResetException;
@@ -324,14 +325,18 @@ class CertificateLifecycleTest {
             new TransportException.ConnectionClosed(duplicate))) {
       List<String> calls = new CopyOnWriteArrayList<>();
       assertThatThrownBy(
-              authenticator.authenticate(failingWith(failure, calls)).toCompletableFuture()::join)
+              authenticator
+                      .authenticate(failingWith(failure, calls), () -> {})
+                      .toCompletableFuture()
+                  ::join)
           .hasCauseInstanceOf(TransportException.ConnectionClosed.class);
       assertThat(calls).contains("close");
     }
     assertThat(
             Wait.value(
                     authenticator.authenticate(
-                        failingWith(new SubstreamResetException(limited), new ArrayList<>())))
+                        failingWith(new SubstreamResetException(limited), new ArrayList<>()),
+                        () -> {}))
                 .orElseThrow())
         .contains("RATE_LIMITED")
         .doesNotContain("certificate");
@@ -345,9 +350,12 @@ class CertificateLifecycleTest {
             new Class<?>[] {Connection.class},
             (proxy, method, arguments) -> {
               calls.add(method.getName());
-              return method.getName().equals("remotePeer")
-                  ? Holder.PEER.peerId()
-                  : CompletableFuture.failedFuture(failure);
+              return switch (method.getName()) {
+                case "remotePeer" -> Holder.PEER.peerId();
+                case "direction" -> Direction.OUTBOUND;
+                case "slow" -> false;
+                default -> CompletableFuture.failedFuture(failure);
+              };
             });
   }
 }

@@ -21,6 +21,7 @@ final class BusClassPath {
       List.of(
           "AmazonCorrettoCryptoProvider",
           "h2-mvstore",
+          "jSerialComm",
           "kamon-",
           "kryo",
           "netty-transport-classes-io_uring",

@@ -133,7 +133,8 @@ public final class PeerRuntime {
       Identity identity,
       boolean hasTemporaryIdentity,
       DialPolicy dialPolicy,
-      List<List<Multiaddr>> seeds) {}
+      List<List<Multiaddr>> seeds,
+      PeerLinks links) {}
 
   /**
    * Starts a peer, and releases its threads again if that fails. The event loops and the
@@ -183,7 +184,7 @@ public final class PeerRuntime {
                 new PeerSettings(
                     options.identity,
                     options.node,
-                    throughProxy(transports, options),
+                    transportsOf(transports, options),
                     options.protocols.all(),
                     options.dialPolicy))
         .thenCompose(settings -> PeerSupervisor.start(shared.system(), settings))
@@ -202,10 +203,11 @@ public final class PeerRuntime {
                     .thenCompose(done -> CompletableFuture.failedStage(failure)));
   }
 
-  /** Restricts the transports to the peer's proxy, if it has one. */
-  private static TransportFactory throughProxy(NodeTransports transports, Options options) {
+  /** Restricts the transports to the peer's proxy, or adds its links. */
+  private static TransportFactory transportsOf(NodeTransports transports, Options options) {
     return ProxySettings.proxy(options.config)
         .map(proxy -> transports.through(proxy, options.node.swarm().dial().attemptTimeout()))
+        .or(() -> options.links.transports(transports))
         .orElse(transports);
   }
 
@@ -226,7 +228,15 @@ public final class PeerRuntime {
     this.hasTemporaryIdentity = options.hasTemporaryIdentity;
     this.closeTimeoutMs = config.closeTimeoutMs();
     this.flushTimeoutMs = options.node.shutdown().flush().toMillis();
-    this.seeds = SeedDialer.start(handle, config, options.seeds, protocols.selfHealing()::setSeeds);
+    this.seeds =
+        SeedDialer.start(
+            handle,
+            config,
+            options.seeds,
+            (hasSeeds, identified) -> {
+              protocols.selfHealing().setSeeds(hasSeeds, identified);
+              options.links.onSeeds(handle, identified);
+            });
     this.dataCentres =
         new DataCentreResolver(handle, protocols.peerExchange(), config.dataCentreTimeoutMs());
     PubSub pubSub = protocols.gossipsub().pubSub(handle);

@@ -214,7 +214,7 @@ public final class SeedDialer implements PubSub.Isolation {
      * large network, and are random, so that peers do not follow a round-robin balancer in step.
      */
     private synchronized Optional<Multiaddr> dueProbe() {
-      if (address.peerId().isPresent() || --checksUntilProbe > 0) {
+      if (address.peerId().isPresent() || address.has(Protocol.LINK) || --checksUntilProbe > 0) {
         return Optional.empty();
       }
       probeInterval = Math.min(MAX_PROBE_INTERVAL, 2 * probeInterval);

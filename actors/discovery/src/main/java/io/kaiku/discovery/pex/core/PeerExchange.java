@@ -18,6 +18,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Kaiku's peer exchange protocol. Each peer sends its neighbours the signed entries of the peers
@@ -194,6 +195,7 @@ public final class PeerExchange
       case In.Fired<SetSelf, PexMessage, Timer>(Timer timer) -> onTimer(timer, nowMs, out);
       case In.PeerUp<SetSelf, PexMessage, Timer>(var peer, var link) -> {
         var neighbour = new Neighbour(link.direction() == Direction.INBOUND, nowMs);
+        neighbour.isSlow = link.slow();
         neighbour.entryVersion = ++version;
         neighbours.put(peer, neighbour);
         dialing.remove(peer);
@@ -260,6 +262,9 @@ public final class PeerExchange
    */
   private void announce(
       PeerId peer, Neighbour neighbour, long nowMs, Outbox<PexMessage, Timer, Event> out) {
+    if (neighbour.isSlow && selfEntry.equals(neighbour.sentSelf) && neighbour.conflicts.isEmpty()) {
+      return;
+    }
     neighbour.announcedMs = nowMs;
     neighbour.needsUpdate = neighbour.pendingExchange != 0;
     if (!neighbour.needsUpdate) {
@@ -278,6 +283,7 @@ public final class PeerExchange
       if (!delivered) {
         neighbour.sentVersion = 0;
         neighbour.sentEntries = 0;
+        neighbour.sentSelf = null;
       }
       if (neighbour.needsUpdate) {
         announce(peer, neighbour, nowMs, out);
@@ -296,7 +302,7 @@ public final class PeerExchange
     var requested = new ArrayList<PexEntry>();
     neighbours.forEach(
         (peer, other) -> {
-          if (!peer.equals(receiver)) {
+          if (!peer.equals(receiver) && !neighbour.isSlow) {
             var unrequested = other.entryVersion > neighbour.sentVersion ? sample : repeated;
             known
                 .get(peer)
@@ -306,6 +312,7 @@ public final class PeerExchange
           }
         });
     neighbour.sentVersion = version;
+    neighbour.sentSelf = selfEntry;
     neighbour.sentEntries += sample.size();
     Collections.shuffle(sample, random);
     Collections.shuffle(repeated, random);
@@ -507,6 +514,15 @@ public final class PeerExchange
     final long connectedMs;
     long announcedMs;
     boolean needsUpdate;
+
+    /**
+     * Whether it is behind a slow line. A device dials through its neighbour, so it needs no
+     * entries of other peers.
+     */
+    boolean isSlow;
+
+    /** The local entry that it was last sent. */
+    @Nullable PexEntry sentSelf;
 
     /** The peers that it has asked for since the last announcement to it. */
     List<PeerId> wanted = List.of();

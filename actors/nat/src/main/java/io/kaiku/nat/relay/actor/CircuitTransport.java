@@ -110,13 +110,18 @@ final class CircuitTransport implements Transport {
         Multiaddr remote =
             relay.remoteAddress().withPeerId(relay.remotePeer()).encapsulate(CIRCUIT);
         context.tools().counters().count("relay.called");
-        upgrader.accept(stream, remote, connect.limit().isLimited(), context.swarm().intake());
+        upgraderOf(connect.limit())
+            .accept(stream, remote, connect.limit().isLimited(), context.swarm().intake());
         return true;
       }
     } catch (MalformedException malformed) {
       context.tools().log().note("relay.malformed", relay.remotePeer(), malformed::getMessage);
     }
     return false;
+  }
+
+  private Circuits upgraderOf(CircuitLimit limit) {
+    return limit.isSlow() ? upgrader.slow() : upgrader;
   }
 
   private FramedStream framed(Substream substream) {
@@ -167,7 +172,9 @@ final class CircuitTransport implements Transport {
               response -> {
                 stream.clearDeadline();
                 if (response instanceof RelayMessage.Connected connected) {
-                  return upgrader.dial(stream, dial, connected.limit().isLimited()).connection();
+                  return upgraderOf(connected.limit())
+                      .dial(stream, dial, connected.limit().isLimited())
+                      .connection();
                 }
                 stream.reset(ErrorCode.NO_ERROR);
                 return CompletableFuture.failedFuture(new IOException(describe(response)));

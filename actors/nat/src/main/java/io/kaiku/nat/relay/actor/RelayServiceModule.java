@@ -24,6 +24,7 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
   private final CircuitRelay.Resources resources;
   private final boolean isStandby;
   private volatile Predicate<PeerId> needsNoReservation = peer -> false;
+  private boolean isOnlyForDevices;
   private volatile boolean isDraining;
   private volatile boolean isRunning;
   private volatile RelayService.Load load = new RelayService.Load(0, 0);
@@ -53,6 +54,13 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
       RelaySettings settings, TrafficControl traffic, Duration drainTime) {
     return new RelayServiceModule(
         settings, traffic, settings.resources().withMaxTtl(drainTime.toSeconds()), true);
+  }
+
+  /** Creates the module of a peer that relays only for the devices on its links. */
+  public static RelayServiceModule forDevices(RelaySettings settings, TrafficControl traffic) {
+    var module = new RelayServiceModule(settings, traffic);
+    module.isOnlyForDevices = true;
+    return module;
   }
 
   /**
@@ -116,7 +124,7 @@ public final class RelayServiceModule implements ProtocolModule<Void> {
 
     @Override
     public CircuitRelay machine() {
-      return machine;
+      return isOnlyForDevices ? machine.onlyForDevices() : machine;
     }
 
     @Override

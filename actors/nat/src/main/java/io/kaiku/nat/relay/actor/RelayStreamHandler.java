@@ -2,6 +2,7 @@ package io.kaiku.nat.relay.actor;
 
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.ErrorCode;
@@ -136,7 +137,8 @@ final class RelayStreamHandler extends MultiStepProtocolHandler<RelayMessage> {
    */
   private CompletionStage<RelayMessage> connect(
       PeerId to, RelayMessage request, @Nullable Lease lease) {
-    return open(to, List.of(RelayMessage.STOP))
+    return reach(((RelayMessage.StopConnect) request).source(), to)
+        .thenCompose(reached -> open(to, List.of(RelayMessage.STOP)))
         .whenComplete(
             (stream, failure) -> {
               if (lease != null && failure != null) {
@@ -161,6 +163,16 @@ final class RelayStreamHandler extends MultiStepProtocolHandler<RelayMessage> {
                   .read(RelayMessage::decodeStop)
                   .thenApply(response -> onStopResponse(stream, response));
             });
+  }
+
+  /** Dials the destination of a device, which has no other way to it. */
+  private CompletionStage<?> reach(PeerId source, PeerId destination) {
+    boolean isDevice =
+        context.swarm().connections(source).stream()
+            .anyMatch(one -> !one.relayed() && one.remoteAddress().has(Protocol.LINK));
+    return isDevice
+        ? context.swarm().dial(destination)
+        : CompletableFuture.completedStage(destination);
   }
 
   /** Holds the stream of an accepted circuit until the relay requests the splice. */

@@ -3,6 +3,7 @@ package io.kaiku.nat.relay.core;
 import io.kaiku.kernel.addr.AddressScope;
 import io.kaiku.kernel.addr.IpPrefix;
 import io.kaiku.kernel.addr.Multiaddr;
+import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
@@ -13,6 +14,7 @@ import io.kaiku.nat.relay.core.RelayMessage.Status;
 import io.kaiku.reach.relay.RelayService;
 import java.net.Inet6Address;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -60,6 +62,9 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
     }
   }
 
+  /** The most circuits between a device and one peer, which must not take all of them. */
+  private static final int MAX_CIRCUITS_TO_A_DEVICE = 4;
+
   private final PeerId self;
   private final Resources resources;
   private final BooleanSupplier isDraining;
@@ -75,6 +80,11 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
   private final Map<Long, Circuit> circuits = new LinkedHashMap<>();
 
   private long lastRequestId;
+
+  /** The devices at the other end of this peer's links. */
+  private final Set<PeerId> devices = new LinkedHashSet<>();
+
+  private boolean servesOnlyDevices;
 
   /**
    * Creates a relay without reservations.
@@ -101,6 +111,15 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
     this.resources = resources;
   }
 
+  /**
+   * Makes the relay refuse all reservations, and the circuits that have no device of its links at
+   * one end.
+   */
+  public CircuitRelay onlyForDevices() {
+    servesOnlyDevices = true;
+    return this;
+  }
+
   /** Returns the current number of reservations and circuits. */
   public RelayService.Load load() {
     return new RelayService.Load(reservations.size(), circuits.size());
@@ -110,10 +129,15 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
   public void handle(
       In<Void, RelayMessage, Void> in, long nowMs, Outbox<RelayMessage, Void, Void> out) {
     switch (in) {
-      case In.PeerUp<Void, RelayMessage, Void>(PeerId peer, var link) ->
-          ipRanges.compute(peer, (key, previous) -> ipRangeOf(link.address()));
+      case In.PeerUp<Void, RelayMessage, Void>(PeerId peer, var link) -> {
+        ipRanges.compute(peer, (key, previous) -> ipRangeOf(link.address()));
+        if (link.address().has(Protocol.LINK)) {
+          devices.add(peer);
+        }
+      }
       case In.PeerDown<Void, RelayMessage, Void>(PeerId peer) -> {
         ipRanges.remove(peer);
+        devices.remove(peer);
         reservations.remove(peer);
       }
       case In.Asked<Void, RelayMessage, Void>(PeerId from, long requestId, RelayMessage request) ->
@@ -141,7 +165,11 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
           return;
         }
         CircuitLimit limit =
-            isTrusted(from) || isTrusted(destination) ? CircuitLimit.NONE : resources.circuitLimit;
+            devices.contains(from) || devices.contains(destination)
+                ? CircuitLimit.SLOW
+                : isTrusted(from) || isTrusted(destination)
+                    ? CircuitLimit.NONE
+                    : resources.circuitLimit;
         circuits.put(++lastRequestId, new Circuit(from, destination, requestId, limit));
         out.ask(destination, lastRequestId, new RelayMessage.StopConnect(from, limit));
       }
@@ -153,7 +181,8 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
   private RelayMessage reserve(PeerId peer, long nowMs) {
     reservations.values().removeIf(expiresAtMs -> expiresAtMs - nowMs <= 0);
     boolean isExempt = reservations.containsKey(peer) || isTrusted(peer);
-    if (isDraining.getAsBoolean()
+    if (servesOnlyDevices
+        || isDraining.getAsBoolean()
         || (!isExempt && (reservations.size() >= resources.maxReservations || isAtIpLimit(peer)))) {
       return new Refused(Status.RESERVATION_REFUSED);
     }
@@ -188,6 +217,17 @@ public final class CircuitRelay implements Machine<Void, RelayMessage, Void, Voi
   private @Nullable Status checkConnect(PeerId source, PeerId destination, long nowMs) {
     if (destination.equals(self) || destination.equals(source)) {
       return Status.PERMISSION_DENIED;
+    }
+    if (devices.contains(source) || devices.contains(destination)) {
+      long between =
+          circuits.values().stream()
+              .filter(circuit -> circuit.involves(source) && circuit.involves(destination))
+              .count();
+      return between >= MAX_CIRCUITS_TO_A_DEVICE
+              || isAtCircuitLimit(source)
+              || isAtCircuitLimit(destination)
+          ? Status.RESOURCE_LIMIT_EXCEEDED
+          : null;
     }
     Long expiresAtMs = reservations.get(destination);
     if ((expiresAtMs == null || expiresAtMs - nowMs <= 0)

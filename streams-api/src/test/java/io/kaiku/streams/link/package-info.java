@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.streams.link;
+
+import org.jspecify.annotations.NullMarked;
