@@ -30,6 +30,13 @@ final class Arrivals {
     var arrival = new Arrival(connection, admission);
     arriving.put(peer, arrival);
     var unused = admission.whenComplete((done, failure) -> arriving.remove(peer, arrival));
+    wake(peer);
+    if (connection.isEarly()) {
+      var unusedConfirmation = connection.confirmed().thenRun(() -> wake(peer));
+    }
+  }
+
+  private void wake(PeerId peer) {
     for (Waiter waiter : waiters) {
       if (waiter.peers.contains(peer)) {
         waiter.result.complete(null);

@@ -277,6 +277,8 @@ public final class ClientCall implements PendingCall {
         sendRequest(replica, channel, lastResort);
       }
       CallFrame first = read(channel);
+      // The admission arrives with the response. The caller must then find the peer connected.
+      var unused = channel.admission.isDone() || request.deadline().await(channel.admission);
       replica.onResponse();
       Status result = first.status();
       if (!declaration.isEmpty() && (result == null || result.isOk())) {

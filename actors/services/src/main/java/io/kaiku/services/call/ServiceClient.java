@@ -208,11 +208,13 @@ public final class ServiceClient {
   }
 
   /**
-   * Returns whether a request may take a connection that is not yet admitted. An early connection
-   * does not show that its replica is alive, so it is taken only if there is no other replica.
+   * Returns whether a request may take a connection that is not yet admitted. If the admission
+   * fails, only an idempotent call can move to another replica. An early connection does not even
+   * show that its replica is alive, so it is taken only if there is no other.
    */
   private boolean isArriving(PeerId peer, CallRequest request, int replicaCount) {
     return !request.resumable()
+        && (replicaCount == 1 || request.mayBeReplayed())
         && swarm.arriving(peer, request.mayBeReplayed() && replicaCount == 1).isPresent();
   }
 
