@@ -31,6 +31,7 @@
     <module>streams-api/nats</module>
     <module>streams-api/persona</module>
     <module>streams-api/telemetry</module>
+    <module>streams-api/payments</module>
     <module>streams-api/leaf</module>
     <module>streams-api/records</module>
     <module>streams-api/spring-boot-starter</module>

@@ -41,6 +41,10 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-payments</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-records</artifactId>
     </dependency>
     <dependency>
@@ -60,6 +64,11 @@
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-webrtc</artifactId>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.fazecast</groupId>
+      <artifactId>jSerialComm</artifactId>
       <scope>runtime</scope>
     </dependency>
     <dependency>

@@ -28,6 +28,10 @@
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-payments</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
       <artifactId>kaiku-persona</artifactId>
     </dependency>
     <dependency>
@@ -38,6 +42,11 @@
     <dependency>
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-webtransport</artifactId>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.fazecast</groupId>
+      <artifactId>jSerialComm</artifactId>
       <scope>runtime</scope>
     </dependency>
     <dependency>

@@ -39,7 +39,15 @@ final class CommandList {
           new Task("Secure a network", List.of("ticket", "close", "ca", "policy", "key")),
           new Task(
               "Use libp2p directly",
-              List.of("stream", "listen", "identify", "discover", "dht", "records", "relay")),
+              List.of(
+                  "stream",
+                  "listen",
+                  "identify",
+                  "discover",
+                  "dht",
+                  "records",
+                  "relay",
+                  "receipts")),
           new Task("Protect privacy", List.of("persona", "telemetry")),
           new Task("Measure", List.of("perf", "bench", "sim")));
 

@@ -48,6 +48,7 @@ import io.kaiku.app.peer.OwnNetwork;
 import io.kaiku.app.peer.ProxyMode;
 import io.kaiku.app.perf.PerfCommand;
 import io.kaiku.app.perf.TrainCommand;
+import io.kaiku.app.receipts.ReceiptsCommand;
 import io.kaiku.app.telemetry.TelemetryCommands;
 import io.kaiku.app.trust.CaCommand;
 import io.kaiku.app.trust.CloseCommand;
@@ -120,6 +121,7 @@ public final class Kaiku {
     BUILT_IN.put("listen", ListenCommand.class);
     BUILT_IN.put("persona", PersonaCommand.class);
     BUILT_IN.put("telemetry", TelemetryCommands.class);
+    BUILT_IN.put("receipts", ReceiptsCommand.class);
     BUILT_IN.put("perf", PerfCommand.class);
     BUILT_IN.put("peers", PeersCommand.class);
     BUILT_IN.put("discover", DiscoverCommand.class);

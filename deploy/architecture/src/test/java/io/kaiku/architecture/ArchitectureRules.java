@@ -38,6 +38,7 @@ final class ArchitectureRules {
     "io.kaiku.testkit..",
     "io.kaiku.kafka..",
     "io.kaiku.nats..",
+    "io.kaiku.payments..",
     "io.kaiku.persona..",
     "io.kaiku.app..",
     "io.kaiku.lab..",
@@ -143,12 +144,23 @@ final class ArchitectureRules {
     allowed.put(
         "leaf",
         List.of("uplink.core", "durable.core", "durable.file", "gossipsub.core", "wire", "kernel"));
+    allowed.put(
+        "payments",
+        List.of(
+            "streams",
+            "trust",
+            "uplink.core",
+            "nat.relay.core",
+            "nat.autonat.core",
+            "node",
+            "kernel"));
     allowed.put("records", List.of("streams", "kademlia", "node", "swarm", "kernel"));
     allowed.put(
         "app",
         List.of(
             "persona",
             "telemetry",
+            "payments",
             "records",
             "nats",
             "streams",
@@ -165,6 +177,7 @@ final class ArchitectureRules {
         "lab",
         List.of(
             "app",
+            "payments",
             "streams",
             "durable",
             "identify",
@@ -177,7 +190,8 @@ final class ArchitectureRules {
             "harness",
             "kernel"));
     allowed.put(
-        "examples", List.of("kafka", "leaf", "persona", "streams", "node.traffic", "kernel"));
+        "examples",
+        List.of("kafka", "leaf", "payments", "persona", "streams", "node.traffic", "kernel"));
     return allowed;
   }
 

@@ -2,11 +2,16 @@ package io.kaiku.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.ChildProcess;
+import io.kaiku.harness.Wait;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -35,6 +40,26 @@ class DurableOrdersTest {
 
     assertThat(linesOf(program)).contains("units: 2", "cancelled order-42");
     assertThat(linesOf(program)).contains("units: 4");
+  }
+
+  @Test
+  void eachSaleIsBookedOnce(@TempDir Path data) {
+    assertThat(linesOf(() -> WeatherMarket.main(new String[] {data.toString()})))
+        .contains("6 sales for 60 credits");
+  }
+
+  @Test
+  @Tag("system")
+  void aSensorRespondsOverItsLine(@TempDir Path devices) throws IOException {
+    Path near = devices.resolve("near");
+    Path far = devices.resolve("far");
+    try (var unusedCable =
+        new ChildProcess(
+            new ProcessBuilder("socat", "PTY,rawer,link=" + near, "PTY,rawer,link=" + far))) {
+      Wait.until("the terminals exist", () -> Files.exists(near) && Files.exists(far));
+      assertThat(linesOf(() -> SerialSensor.main(new String[] {near + ":115200", far + ":115200"})))
+          .contains("cellar: 21.5");
+    }
   }
 
   private static Stream<String> linesOf(Runnable program) {

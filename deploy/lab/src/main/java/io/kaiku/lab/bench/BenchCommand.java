@@ -31,7 +31,8 @@ import picocli.CommandLine.Spec;
       RpcBenchmark.class,
       SoakBenchmark.class,
       ClusterBenchmark.class,
-      BenchmarkWorkloads.Resume.class
+      BenchmarkWorkloads.Resume.class,
+      BenchmarkWorkloads.Paid.class
     })
 public final class BenchCommand implements Runnable {
   @Spec private CommandSpec spec = CommandSpec.create();

@@ -82,6 +82,33 @@ final class BenchmarkWorkloads {
     }
   }
 
+  /** Compares a substream that is paid for with a plain one. */
+  @Command(
+      name = "paid",
+      description =
+          "Like noise, but on a substream whose download is paid with receipts, compared with a"
+              + " plain one.")
+  static final class Paid extends Transfer {
+    @Override
+    List<String> supportedContenders() {
+      return List.of();
+    }
+
+    @Override
+    List<Contender> otherContenders() {
+      return List.of(new Contender(Resume.PLAIN, Contender.kaiku().command()));
+    }
+
+    @Override
+    Participant start(Contender contender, CpuAffinity cores) throws IOException {
+      var command = new ArrayList<>(contender.command());
+      if (!contender.name().equals(Resume.PLAIN)) {
+        command.add("--paid");
+      }
+      return super.start(new Contender(contender.name(), command), cores);
+    }
+  }
+
   /** The {@code --mib} option. */
   static final class TransferSize {
     private static final int MAX_MIB = 64 << 10;

@@ -14,9 +14,14 @@ import io.kaiku.app.perf.PerfProtocol;
 import io.kaiku.app.perf.dialer.DialerPool;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.lab.bench.worker.WorkerLoop;
+import io.kaiku.payments.Goods;
+import io.kaiku.payments.Payments;
+import io.kaiku.payments.Tariff;
 import io.kaiku.streams.Peer;
+import io.kaiku.streams.PeerBuilder;
 import io.kaiku.streams.topic.Buffer;
 import java.lang.management.ManagementFactory;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -49,6 +54,9 @@ public final class WorkerCommand implements Callable<Integer> {
       description = "The listen address.")
   private String listen = "";
 
+  @Option(names = "--paid", description = "Sell and buy the downloads of the perf protocol.")
+  private boolean isPaid;
+
   @SuppressWarnings("UnusedVariable") // With --json, an error is reported in JSON too.
   @Mixin
   private final OutputOptions outputOptions = new OutputOptions();
@@ -62,7 +70,10 @@ public final class WorkerCommand implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     Logging.initialize();
-    try (var peer = PerfPeers.listening(listen)) {
+    try (var peer =
+        isPaid
+            ? paying(BenchDirectory.createIn(Path.of(System.getProperty("java.io.tmpdir"))))
+            : PerfPeers.listening(listen)) {
       PerfProtocol.serve(peer, received -> {});
       EchoRequests.serve(peer);
       WorkerLoop.serve(
@@ -70,6 +81,19 @@ public final class WorkerCommand implements Callable<Integer> {
           words -> execute(peer, words));
     }
     return ExitCode.OK;
+  }
+
+  private Peer paying(Path directory) {
+    PeerBuilder builder = Peer.builder().open().listen(listen);
+    Goods goods = Goods.protocol(PerfProtocol.PROTOCOL);
+    Tariff tariff = Tariff.of(1, "credits", 1_000_000);
+    var unused =
+        Payments.builder(directory)
+            .sell(goods, tariff)
+            .buy(goods, tariff)
+            .budget(Long.MAX_VALUE, "credits")
+            .addTo(builder);
+    return builder.startBlocking();
   }
 
   /** Executes one command and returns its response. */

@@ -1,0 +1,115 @@
+package io.kaiku.payments;
+
+import io.kaiku.kernel.error.Causes;
+import io.kaiku.kernel.limit.Saturating;
+import io.kaiku.trust.SafeFiles;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The receipts of one role. Each sale that is open, or not yet settled, has a file with its latest
+ * receipt. That receipt then moves to the end of one file of closed sales. Every method blocks
+ * until its change is durable. Thread-safe for different sales.
+ */
+final class ReceiptFiles {
+
+  private static final String SUFFIX = ".receipts";
+
+  private final Path open;
+  private final Path closed;
+  private final ReentrantLock appending = new ReentrantLock();
+
+  /** Opens a directory, and completes the moves that a crash has interrupted. */
+  ReceiptFiles(Path directory) throws IOException {
+    this.open = Files.createDirectories(directory.resolve("open"));
+    this.closed = directory.resolve("closed" + SUFFIX);
+    if (Files.notExists(closed)) {
+      SafeFiles.replace(closed, "", true);
+    }
+    cutTornLine();
+    Map<String, String> idsByLine = new HashMap<>();
+    for (String id : openIds()) {
+      idsByLine.put(read(id).toString(), id);
+    }
+    try (Stream<String> lines = Files.lines(closed)) {
+      for (String moved : lines.map(idsByLine::get).filter(Objects::nonNull).toList()) {
+        Files.deleteIfExists(fileOf(moved));
+      }
+    }
+  }
+
+  private void cutTornLine() throws IOException {
+    try (var file = new RandomAccessFile(closed.toFile(), "rw")) {
+      long end = file.length();
+      for (; end > 0; end--) {
+        file.seek(end - 1);
+        if (file.read() == '\n') {
+          break;
+        }
+      }
+      file.setLength(end);
+    }
+  }
+
+  private Path fileOf(String id) {
+    return open.resolve(id + SUFFIX);
+  }
+
+  void put(String id, SignedReceipt receipt) throws IOException {
+    SafeFiles.replace(fileOf(id), receipt + "\n", true);
+  }
+
+  List<String> openIds() throws IOException {
+    try (Stream<Path> files = Files.list(open)) {
+      return files
+          .map(file -> file.getFileName().toString())
+          .filter(name -> name.endsWith(SUFFIX))
+          .map(name -> name.substring(0, name.length() - SUFFIX.length()))
+          .toList();
+    }
+  }
+
+  SignedReceipt read(String id) throws IOException {
+    try {
+      return SignedReceipt.parse(Files.readString(fileOf(id)));
+    } catch (IllegalArgumentException e) {
+      throw new IOException(fileOf(id) + " is damaged: " + Causes.describe(e), e);
+    }
+  }
+
+  /** Moves the last receipt of a sale to the closed ones. */
+  void close(String id, SignedReceipt receipt) throws IOException {
+    appending.lock();
+    try {
+      cutTornLine(); // A full disk may have left one.
+      Files.writeString(closed, receipt + "\n", StandardOpenOption.APPEND, StandardOpenOption.SYNC);
+    } finally {
+      appending.unlock();
+    }
+    Files.delete(fileOf(id));
+  }
+
+  /** Returns the sum of the closed sales in each currency. */
+  Map<String, Long> closedTotals() throws IOException {
+    try (Stream<String> lines = Files.lines(closed)) {
+      return lines
+          .filter(line -> !line.isBlank())
+          .map(line -> line.split(" ", 3))
+          .collect(
+              Collectors.toMap(
+                  words -> words[1], words -> Long.valueOf(words[0]), Saturating::add));
+    } catch (IndexOutOfBoundsException | NumberFormatException e) {
+      throw new IOException(closed + " is damaged; kaiku receipts verify names the line", e);
+    }
+  }
+}
