@@ -92,8 +92,7 @@ public final class ConnectionAdmission implements Inbound {
 
   final Arrivals arrivals = new Arrivals();
 
-  /** See {@link Tolls#guard}. */
-  final Set<String> guarded = ConcurrentHashMap.newKeySet();
+  final InboundSubstreams inbound;
 
   private AccessPolicy policy;
   private volatile boolean closed;
@@ -112,6 +111,7 @@ public final class ConnectionAdmission implements Inbound {
     policy.addTo(gater);
     this.limits = new Limits(policy.limits());
     this.tools = tools;
+    this.inbound = new InboundSubstreams(self, authenticator, connections, tools);
     Map<String, String> tags = Map.of("peer", Metrics.peerTag(self.id()));
     this.usageGauges = Metrics.gauges(MetricNames.LIMITS_HELD, tags, "limit");
     this.limitGauges = Metrics.gauges(MetricNames.LIMITS_MAX, tags, "limit");
@@ -360,7 +360,7 @@ public final class ConnectionAdmission implements Inbound {
 
   private CompletionStage<Connection> authenticate(
       Authenticator by, Connection connection, Limits.ConnectionScope scope) {
-    var gate = new SubstreamGate(by, connection, this::supports);
+    var gate = new SubstreamGate(by, connection, inbound::supports);
     if (gate.isStranger()) {
       Runnable onTimeout = () -> gate.introduced.complete(Optional.of(Authenticator.TOO_LATE));
       var unusedTimer =
@@ -418,7 +418,8 @@ public final class ConnectionAdmission implements Inbound {
     boolean isInbound = connection.direction() == Direction.INBOUND;
     boolean servesEarly = isInbound && connection.isEarly();
     var registered = new CompletableFuture<Void>();
-    SubstreamHandler handler = substreamHandler(connection, scope, registered);
+    SubstreamHandler handler =
+        inbound.handler(connection, substream -> charge(substream, scope), registered);
     try {
       checkAdmitted(connection);
       if (servesEarly) {
@@ -580,51 +581,5 @@ public final class ConnectionAdmission implements Inbound {
 
   private long nowMs() {
     return tools.clock().nowMs();
-  }
-
-  private boolean supports(String protocol) {
-    boolean supported =
-        self.inbound().supports(protocol)
-            || (authenticator != null && authenticator.serves(protocol));
-    if (!supported) {
-      tools.counters().count("substream.unknown_protocol");
-    }
-    return supported;
-  }
-
-  private SubstreamHandler substreamHandler(
-      Connection connection, Limits.ConnectionScope scope, CompletableFuture<Void> registered) {
-    return new SubstreamHandler() {
-      @Override
-      public boolean supports(String protocol) {
-        return ConnectionAdmission.this.supports(protocol);
-      }
-
-      @Override
-      public void opened(Substream substream) {
-        try {
-          charge(substream, scope);
-        } catch (RefusedException alreadyReset) {
-          return;
-        }
-        if (authenticator != null && authenticator.serves(substream.protocol())) {
-          var unused = authenticator.respond(substream, () -> {});
-        } else if (registered.isDone() || connection.isEarly()) {
-          dispatch(substream);
-        } else {
-          var unused = registered.thenRun(() -> dispatch(substream));
-        }
-      }
-    };
-  }
-
-  private void dispatch(Substream substream) {
-    connections.addNegotiatedProtocol(substream.connection().remotePeer(), substream.protocol());
-    if (guarded.contains(substream.protocol())) {
-      tools.counters().count("substream.refused.unpaid");
-      substream.reset(ErrorCode.GATED);
-    } else {
-      self.inbound().dispatch(substream);
-    }
   }
 }

@@ -17,7 +17,7 @@ public final class Tolls {
 
   /** Refuses the inbound substreams of a protocol, unless they come through {@link #pass}. */
   public static void guard(Swarm swarm, String protocol) {
-    swarm.admission().guarded.add(protocol);
+    swarm.admission().inbound.guarded.add(protocol);
   }
 
   /** Passes an inbound substream to the handler of its protocol. */
@@ -44,6 +44,6 @@ public final class Tolls {
 
   /** Returns whether a protocol is served only for payment. */
   public static boolean isGuarded(Swarm swarm, String protocol) {
-    return swarm.admission().guarded.contains(protocol);
+    return swarm.admission().inbound.guarded.contains(protocol);
   }
 }
