@@ -53,10 +53,12 @@ class DurableOrdersTest {
   void aSensorRespondsOverItsLine(@TempDir Path devices) throws IOException {
     Path near = devices.resolve("near");
     Path far = devices.resolve("far");
-    try (var unusedCable =
+    try (var cable =
         new ChildProcess(
             new ProcessBuilder("socat", "PTY,rawer,link=" + near, "PTY,rawer,link=" + far))) {
-      Wait.until("the terminals exist", () -> Files.exists(near) && Files.exists(far));
+      Wait.until(
+          "the terminals exist",
+          () -> !cable.process().isAlive() || (Files.exists(near) && Files.exists(far)));
       assertThat(linesOf(() -> SerialSensor.main(new String[] {near + ":115200", far + ":115200"})))
           .contains("cellar: 21.5");
     }

@@ -40,9 +40,11 @@ class FirstResponseTest {
 
   /** Leaves the proxy as the only way to the server, and the call as the only reason to dial. */
   private static final String QUIET =
-      "peers.enabled = off\n"
-          + "mdns.enabled = off\n"
-          + "node.announce = [\"/ip4/127.0.0.1/udp/1/quic-v1/webtransport\"]\n";
+      """
+      peers.enabled = off
+      mdns.enabled = off
+      node.announce = ["/ip4/127.0.0.1/udp/1/quic-v1/webtransport"]
+      """;
 
   @RegisterExtension final TestBuses buses = new TestBuses();
   @TempDir Path directory;

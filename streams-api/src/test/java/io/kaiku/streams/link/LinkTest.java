@@ -65,7 +65,7 @@ class LinkTest {
         services.policySetting("* may serve *\n* may call *\n* may publish *\n* may subscribe *\n");
     line = new NoisyLine(rate);
     line.damageInterval = damageInterval;
-    resources.add(line);
+    resources.add(line::close);
     plug(hasTerminals);
     var near =
         EventBus.builder()

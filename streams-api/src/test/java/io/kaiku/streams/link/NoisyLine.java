@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** A cable with a rate, which flips and drops bytes, and can be unplugged. */
-final class NoisyLine implements AutoCloseable {
+final class NoisyLine {
 
   private static final int CHUNK_BYTES = 48;
 
@@ -129,8 +129,7 @@ final class NoisyLine implements AutoCloseable {
     plugged.clear();
   }
 
-  @Override
-  public void close() throws Exception {
+  void close() throws Exception {
     unplug();
     clock.shutdown();
   }

@@ -6,10 +6,11 @@ import io.kaiku.kernel.net.ByteLink;
 import io.kaiku.kernel.net.Line;
 import io.kaiku.netty.connection.TransportObserver;
 import io.kaiku.wire.quic.LineFrames;
+import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -164,11 +165,12 @@ final class LineDriver {
 
   private void release(ByteLink.@Nullable Streams streams) {
     if (streams != null && open.compareAndSet(streams, null)) {
-      try (OutputStream unusedOut = streams.out();
-          InputStream unusedIn = streams.in()) {
-        return;
-      } catch (IOException | RuntimeException e) {
-        observer.onIncident("link.close_failed", line.address(), Causes.describe(e));
+      for (Closeable stream : List.of(streams.in(), streams.out())) {
+        try {
+          stream.close();
+        } catch (IOException | RuntimeException e) {
+          observer.onIncident("link.close_failed", line.address(), Causes.describe(e));
+        }
       }
     }
   }
