@@ -17,13 +17,19 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The receipts of one role. Each sale that is open, or not yet settled, has a file with its latest
- * receipt. That receipt then moves to the end of one file of closed sales. Every method blocks
- * until its change is durable. Thread-safe for different sales.
+ * The receipts of one role. Each sale that is open, or not yet settled, has a file whose last line
+ * is its latest receipt. That receipt then moves to the end of one file of closed sales. Every
+ * method blocks until its change is durable. Thread-safe for different sales.
  */
 final class ReceiptFiles {
 
   private static final String SUFFIX = ".receipts";
+
+  /**
+   * A receipt is appended to the file of its sale up to this size, which takes less time than
+   * replacing the file.
+   */
+  private static final long MAX_OPEN_BYTES = 64 << 10;
 
   private final Path open;
   private final Path closed;
@@ -36,9 +42,10 @@ final class ReceiptFiles {
     if (Files.notExists(closed)) {
       SafeFiles.replace(closed, "", true);
     }
-    cutTornLine();
+    cutTornLine(closed);
     Map<String, String> idsByLine = new HashMap<>();
     for (String id : openIds()) {
+      cutTornLine(fileOf(id));
       idsByLine.put(read(id).toString(), id);
     }
     try (Stream<String> lines = Files.lines(closed)) {
@@ -48,8 +55,8 @@ final class ReceiptFiles {
     }
   }
 
-  private void cutTornLine() throws IOException {
-    try (var file = new RandomAccessFile(closed.toFile(), "rw")) {
+  private static void cutTornLine(Path path) throws IOException {
+    try (var file = new RandomAccessFile(path.toFile(), "rw")) {
       long end = file.length();
       for (; end > 0; end--) {
         file.seek(end - 1);
@@ -66,7 +73,12 @@ final class ReceiptFiles {
   }
 
   void put(String id, SignedReceipt receipt) throws IOException {
-    SafeFiles.replace(fileOf(id), receipt + "\n", true);
+    Path file = fileOf(id);
+    if (Files.exists(file) && Files.size(file) < MAX_OPEN_BYTES) {
+      Files.writeString(file, receipt + "\n", StandardOpenOption.APPEND, StandardOpenOption.DSYNC);
+    } else {
+      SafeFiles.replace(file, receipt + "\n", true);
+    }
   }
 
   List<String> openIds() throws IOException {
@@ -81,7 +93,12 @@ final class ReceiptFiles {
 
   SignedReceipt read(String id) throws IOException {
     try {
-      return SignedReceipt.parse(Files.readString(fileOf(id)));
+      String text = Files.readString(fileOf(id));
+      // A line without its end is still being written.
+      return SignedReceipt.parse(
+          text.substring(0, text.lastIndexOf('\n') + 1)
+              .lines()
+              .reduce("", (earlier, later) -> later));
     } catch (IllegalArgumentException e) {
       throw new IOException(fileOf(id) + " is damaged: " + Causes.describe(e), e);
     }
@@ -91,7 +108,7 @@ final class ReceiptFiles {
   void close(String id, SignedReceipt receipt) throws IOException {
     appending.lock();
     try {
-      cutTornLine(); // A full disk may have left one.
+      cutTornLine(closed); // A full disk may have left one.
       Files.writeString(closed, receipt + "\n", StandardOpenOption.APPEND, StandardOpenOption.SYNC);
     } finally {
       appending.unlock();

@@ -91,6 +91,22 @@ class ReceiptFuzzTest {
   }
 
   @Test
+  void aCrashWhileAReceiptIsStoredLeavesThePreviousOne(@TempDir Path directory) throws IOException {
+    var files = new ReceiptFiles(directory);
+    for (long units = 1; units <= 400; units++) {
+      files.put("one", SignedReceipt.sign(BUYER, TERMS.withUnits(units)));
+    }
+    Path file = directory.resolve("open").resolve("one.receipts");
+    Files.writeString(file, "11 cred", StandardOpenOption.APPEND);
+    assertThat(files.read("one").units()).isEqualTo(400);
+
+    assertThat(new ReceiptFiles(directory).read("one").units()).isEqualTo(400);
+    assertThat(Files.readAllLines(file))
+        .hasSizeLessThan(300)
+        .allMatch(line -> SignedReceipt.parse(line).units() <= 400);
+  }
+
+  @Test
   void aCrashWhileASaleIsClosedCountsItOnce(@TempDir Path directory) throws IOException {
     var files = new ReceiptFiles(directory);
     files.put("one", RECEIPT);

@@ -86,9 +86,14 @@ final class BenchmarkWorkloads {
   @Command(
       name = "paid",
       description =
-          "Like noise, but on a substream whose download is paid with receipts, compared with a"
-              + " plain one.")
+          "Like noise, but only a download, on a substream that is paid with receipts, compared"
+              + " with a plain one.")
   static final class Paid extends Transfer {
+    @Override
+    String command(Participant participant) {
+      return "download";
+    }
+
     @Override
     List<String> supportedContenders() {
       return List.of();

@@ -103,6 +103,16 @@ public final class WorkerCommand implements Callable<Integer> {
         int substreams = words.size() > 3 ? Integer.parseInt(words.get(3)) : 1;
         yield perf(peer, words.get(1), Long.parseLong(words.get(2)), substreams);
       }
+      case "download" -> {
+        var opening = peer.open(connect(peer, words.get(1)), PerfProtocol.PROTOCOL);
+        // It moves as many bytes as perf does in both directions.
+        var transfer =
+            PerfProtocol.start(
+                CommandFutures.await(opening, "opening a substream", TIMEOUT_S),
+                0,
+                2 * Long.parseLong(words.get(2)));
+        yield took(CommandFutures.await(transfer, "the transfer", TRANSFER_TIMEOUT_S));
+      }
       case "serve-resumable" -> {
         PerfProtocol.serveResumable(peer);
         yield JsonFields.event("serving");
