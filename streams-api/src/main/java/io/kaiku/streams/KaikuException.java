@@ -27,11 +27,13 @@ public abstract sealed class KaikuException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   private final String setting;
+  private final String problem;
   private final String remedy;
 
   private KaikuException(String setting, String problem, String remedy) {
     super(problem + "; " + remedy + " [" + setting + "]");
     this.setting = setting;
+    this.problem = problem;
     this.remedy = remedy;
   }
 
@@ -342,6 +344,8 @@ public abstract sealed class KaikuException extends RuntimeException {
   private static String remedyOf(Throwable cause, String fallback) {
     if (cause instanceof SwarmException swarm && swarm.remedy().isPresent()) {
       return swarm.remedy().get();
+    } else if (cause instanceof Misconfigured wrong) {
+      return wrong.remedy();
     }
     ErrorCode code =
         cause instanceof TransportException transport
@@ -358,7 +362,11 @@ public abstract sealed class KaikuException extends RuntimeException {
   }
 
   private static String problemOf(Throwable cause) {
-    return cause instanceof SwarmException swarm ? swarm.problem() : messageOf(cause);
+    return switch (cause) {
+      case SwarmException swarm -> swarm.problem();
+      case KaikuException own when own instanceof Misconfigured -> own.problem;
+      default -> messageOf(cause);
+    };
   }
 
   /**

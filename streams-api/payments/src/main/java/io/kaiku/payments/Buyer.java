@@ -11,6 +11,7 @@ import io.kaiku.node.carrier.FramedStream;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.SwarmException;
 import io.kaiku.payments.core.Terms;
+import io.kaiku.streams.KaikuException;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -135,7 +136,11 @@ final class Buyer {
       objection = "it charges, and the budget in " + terms.currency() + " is used up";
     }
     if (objection != null) {
-      return CompletableFuture.failedStage(new IOException(objection));
+      return CompletableFuture.failedStage(
+          new KaikuException.Misconfigured(
+              "payments",
+              objection,
+              "change the tariff or the budget of this buyer, or use another seller"));
     }
     return context
         .swarm()
@@ -265,7 +270,7 @@ final class Buyer {
                         + terms.protocol()
                         + " ends, because the budget in "
                         + terms.currency()
-                        + " is used up");
+                        + " does not cover its next bytes");
       }
       end();
       goods.reset(ErrorCode.RESOURCE_LIMIT_EXCEEDED);
@@ -369,7 +374,10 @@ final class Buyer {
         // The reset comes too late if the rest of the substream has already arrived.
         onError(
             new SubstreamResetException(
-                new End(End.By.US, ErrorCode.RESOURCE_LIMIT_EXCEEDED, "the budget is used up")));
+                new End(
+                    End.By.US,
+                    ErrorCode.RESOURCE_LIMIT_EXCEEDED,
+                    "the budget does not cover its next bytes")));
         isCut = true;
       }
     }

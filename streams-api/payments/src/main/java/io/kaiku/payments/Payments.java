@@ -192,7 +192,8 @@ public final class Payments {
             new KaikuException.Misconfigured(
                 "payments",
                 "cannot keep receipts in " + directory + ": " + problem,
-                "give each peer a directory of its own, in which it may write"),
+                "give each peer a directory of its own in which it may write, and restore a damaged"
+                    + " file from a copy"),
             e);
       }
     }

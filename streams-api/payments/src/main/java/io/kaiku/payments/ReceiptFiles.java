@@ -1,7 +1,10 @@
 package io.kaiku.payments;
 
+import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.limit.Saturating;
+import io.kaiku.kernel.text.TextReader;
 import io.kaiku.trust.SafeFiles;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -13,8 +16,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The receipts of one role. Each sale that is open, or not yet settled, has a file whose last line
@@ -23,6 +27,8 @@ import java.util.stream.Stream;
  */
 final class ReceiptFiles {
 
+  private static final Logger LOG = LoggerFactory.getLogger(ReceiptFiles.class);
+  private static final int MAX_LINE_BYTES = 16 << 10;
   private static final String SUFFIX = ".receipts";
 
   /**
@@ -55,16 +61,31 @@ final class ReceiptFiles {
     }
   }
 
+  /**
+   * Removes a last line that a crash or a full disk has left incomplete. One that only lacks its
+   * end, as after an editor, stays.
+   */
   private static void cutTornLine(Path path) throws IOException {
     try (var file = new RandomAccessFile(path.toFile(), "rw")) {
-      long end = file.length();
-      for (; end > 0; end--) {
-        file.seek(end - 1);
+      long start = file.length();
+      for (; start > 0; start--) {
+        file.seek(start - 1);
         if (file.read() == '\n') {
           break;
         }
       }
-      file.setLength(end);
+      byte[] rest = new byte[(int) Math.min(MAX_LINE_BYTES, file.length() - start)];
+      file.seek(start);
+      file.readFully(rest);
+      if (rest.length > 0) {
+        try {
+          var unused = SignedReceipt.parse(TextReader.onlyEntry(Bytes.wrap(rest).utf8()));
+          file.write('\n');
+        } catch (MalformedException | IllegalArgumentException e) {
+          LOG.warn("the incomplete last line of {} is removed: {}", path, Causes.describe(e));
+          file.setLength(start);
+        }
+      }
     }
   }
 
@@ -118,15 +139,17 @@ final class ReceiptFiles {
 
   /** Returns the sum of the closed sales in each currency. */
   Map<String, Long> closedTotals() throws IOException {
-    try (Stream<String> lines = Files.lines(closed)) {
-      return lines
-          .filter(line -> !line.isBlank())
-          .map(line -> line.split(" ", 3))
-          .collect(
-              Collectors.toMap(
-                  words -> words[1], words -> Long.valueOf(words[0]), Saturating::add));
-    } catch (IndexOutOfBoundsException | NumberFormatException e) {
-      throw new IOException(closed + " is damaged; kaiku receipts verify names the line", e);
+    Map<String, Long> totals = new HashMap<>();
+    try (TextReader reader = TextReader.ofPayloads(Files.newInputStream(closed), MAX_LINE_BYTES)) {
+      for (TextReader.Line line = reader.nextEntry(); line != null; line = reader.nextEntry()) {
+        try {
+          SignedReceipt receipt = SignedReceipt.parse(line.text());
+          totals.merge(receipt.currency(), receipt.amount(), Saturating::add);
+        } catch (MalformedException | IllegalArgumentException e) {
+          throw new IOException(closed + ", line " + line.number() + ": " + Causes.describe(e), e);
+        }
+      }
     }
+    return totals;
   }
 }

@@ -146,7 +146,7 @@ class PaymentsTest {
     assertThat(Wait.failure(download(start(peer()), seller, 1))).hasMessageContaining("GATED");
     Peer thrifty = buyer(peer(), WeatherSeller.GOODS, Tariff.of(1, "credits", 1_001), 100);
     assertThat(Wait.failure(download(thrifty, seller, 1)))
-        .hasMessageContaining("it charges 1 credits for 1000 units");
+        .hasMessageContainingAll("it charges 1 credits for 1000 units", "change the tariff");
     assertThat(received).hasValue(0);
 
     Wait.value(download(thrifty, WeatherSeller.serve(start(peer())), 1));

@@ -1,6 +1,7 @@
 package io.kaiku.payments;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
@@ -18,6 +19,8 @@ import java.util.Random;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ReceiptFuzzTest {
 
@@ -104,6 +107,19 @@ class ReceiptFuzzTest {
     assertThat(Files.readAllLines(file))
         .hasSizeLessThan(300)
         .allMatch(line -> SignedReceipt.parse(line).units() <= 400);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"RECEIPT", "\uFEFFRECEIPT", "\uFEFFRECEIPT\r\n", "\nRECEIPT \n\n"})
+  void aFileThatAnEditorHasSavedKeepsItsReceipt(String form, @TempDir Path directory)
+      throws IOException {
+    Path closed =
+        Files.writeString(directory.resolve("closed.receipts"), form.replace("RECEIPT", STORED));
+    assertThat(new ReceiptFiles(directory).closedTotals()).isEqualTo(Map.of("credits", 11L));
+
+    Files.writeString(closed, STORED.substring(1) + "\n");
+    assertThatThrownBy(new ReceiptFiles(directory)::closedTotals)
+        .hasMessageContainingAll("line 1", "has signed for 11 credits");
   }
 
   @Test
