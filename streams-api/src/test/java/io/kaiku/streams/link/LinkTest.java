@@ -16,14 +16,17 @@ import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.testing.TestServices;
 import java.io.IOException;
+import java.math.BigInteger;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.AfterEach;
@@ -49,6 +52,7 @@ class LinkTest {
   private NoisyLine line;
   private EventBus neighbour;
   private EventBus service;
+  private EventBus deviceBus;
   private PeerId device;
   private String deviceSettings;
 
@@ -137,7 +141,8 @@ class LinkTest {
     } else {
       var far = EventBus.builder().config(settings);
       far.peer().link("cable", line.end(1)).neighbour("cable:" + rate);
-      Device.serve(buses.start(far));
+      deviceBus = buses.start(far);
+      Device.serve(deviceBus);
       resources.add(buses::stopAll);
     }
   }
@@ -176,6 +181,23 @@ class LinkTest {
   @Test
   void aPairOfStreamsCarriesEverything() throws Exception {
     survivesDamageAndUnplugging(1_000_000, false, 200_000);
+  }
+
+  @Test
+  void aClosingDeviceSendsWhatItHasQueued() throws Exception {
+    start(115_200, false, 10_000);
+    command("tea");
+    var random = new Random(1);
+    // The line needs longer for these than the ten seconds of a shutdown.
+    List<String> sent =
+        Stream.generate(() -> new BigInteger(8_000, random).toString(36)).limit(130).toList();
+    sent.stream()
+        .map(deviceBus.topic("readings", Codec.utf8())::publish)
+        .toList()
+        .forEach(Wait::value);
+    deviceBus.close();
+    Wait.until("all have arrived", () -> readings.size() > sent.size());
+    assertThat(readings.subList(1, readings.size()).equals(sent)).isTrue();
   }
 
   @Test

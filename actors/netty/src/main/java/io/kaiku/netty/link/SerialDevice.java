@@ -41,7 +41,8 @@ public record SerialDevice(String name, int bitsPerSecond) implements ByteLink {
       throw new IOException(
           "the system refuses to open it, with the error "
               + port.getLastErrorCode()
-              + "; check that this user may use the device, and that no other program has it open");
+              + "; check that it is a serial device, that this user may use it, and that no other"
+              + " program has it open");
     }
     InputStream in =
         new FilterInputStream(port.getInputStream()) {

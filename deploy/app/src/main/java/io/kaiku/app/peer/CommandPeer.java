@@ -162,7 +162,11 @@ public final class CommandPeer implements AutoCloseable {
     stopping = true;
     beforeStop.run();
     try {
-      peer.stop().toCompletableFuture().get(STOP_TIMEOUT_S, TimeUnit.SECONDS);
+      // A device first sends what it has queued, and limits that time itself.
+      boolean isDevice = !"\"\"".equals(peer.settings().get("kaiku.link.neighbour"));
+      peer.stop()
+          .toCompletableFuture()
+          .get(isDevice ? Long.MAX_VALUE : STOP_TIMEOUT_S, TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
       throw new CommandException(
           ExitCode.FAILED, "the peer did not stop gracefully: " + Causes.describe(e), e);

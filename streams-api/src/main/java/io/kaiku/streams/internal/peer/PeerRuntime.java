@@ -104,6 +104,7 @@ public final class PeerRuntime {
   private final boolean hasTemporaryIdentity;
   private final long closeTimeoutMs;
   private final long flushTimeoutMs;
+  private final PeerLinks links;
   private final ServicesSettings servicesSettings;
   private final ResumeSettings resumeSettings;
   private volatile @Nullable Services services;
@@ -227,6 +228,7 @@ public final class PeerRuntime {
     this.resumeSettings = options.resume;
     this.hasTemporaryIdentity = options.hasTemporaryIdentity;
     this.closeTimeoutMs = config.closeTimeoutMs();
+    this.links = options.links;
     this.flushTimeoutMs = options.node.shutdown().flush().toMillis();
     this.seeds =
         SeedDialer.start(
@@ -537,6 +539,7 @@ public final class PeerRuntime {
       Services calls = services();
       var unused =
           drainHandlers(callerBlocks, drainTimeoutMs)
+              .thenCompose(drained -> links.drain(handle))
               .thenCompose(
                   drained -> {
                     topics.close();

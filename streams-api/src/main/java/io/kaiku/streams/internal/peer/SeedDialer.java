@@ -304,6 +304,14 @@ public final class SeedDialer implements PubSub.Isolation {
         failures = attempts + 1;
         Throwable failure = cause == null ? new IllegalStateException("no connection") : cause;
         hasReachedSelf = isSelf(failure);
+        if (address.has(Protocol.LINK)) {
+          failure =
+              new KaikuException.Misconfigured(
+                  "kaiku.link.neighbour",
+                  "no neighbour has accepted this device on its line: " + Causes.describe(failure),
+                  "check the cable, that both ends have the same rate, and that the other end lists"
+                      + " the line as that of a device");
+        }
         if (!hasReachedSelf) {
           lastFailure = ApiFutures.cause(failure);
         }
