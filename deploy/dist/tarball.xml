@@ -18,6 +18,18 @@
     </file>
   </files>
   <fileSets>
+    <!-- The manual keeps its place, so that the links between the pages work. -->
+    <fileSet>
+      <directory>../..</directory>
+      <outputDirectory>.</outputDirectory>
+      <includes>
+        <include>*.md</include>
+        <include>deploy/docs/**/*.md</include>
+        <include>deploy/docs/images/*</include>
+      </includes>
+      <fileMode>0644</fileMode>
+      <directoryMode>0755</directoryMode>
+    </fileSet>
     <!-- Maven makes none when it is offline. -->
     <fileSet>
       <directory>target</directory>

@@ -102,6 +102,7 @@ check_tarball() {
   # -Xshare makes the launcher skip the creation of an AOT cache, which the image and the clone cover.
   export KAIKU_JAVA_OPTS='-Xshare:auto -XX:TieredStopAtLevel=1'
   logged tar -xzf "$dist.tar.gz" && logged "$kaiku" --version && printed "$kaiku_version" || return
+  logged ls "kaiku-$kaiku_version"/{README.md,deploy/docs/guide/getting-started.md} || return
   timeout -k 10 240 "$kaiku" sub orders --count 1 --json --listen /ip4/127.0.0.1/tcp/0 > sub.log 2>&1 < /dev/null &
   subscriber=$!
   trap 'jobs -pr | xargs -r kill' EXIT

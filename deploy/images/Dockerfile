@@ -4,12 +4,15 @@ ARG BASE=debian:12.15-slim
 
 FROM ${JDK} AS release
 ADD kaiku-*.tar.gz /opt/
+COPY Trim.java /tmp/
 RUN mv /opt/kaiku-* /opt/kaiku \
+ && rm -r /opt/kaiku/*.md /opt/kaiku/deploy \
+ && java /tmp/Trim.java /opt/kaiku/lib \
  && /opt/kaiku/bin/kaiku --unsign \
  && jlink --output /opt/kaiku/runtime --no-header-files --no-man-pages --add-modules \
       java.instrument,java.logging,java.management,java.naming,java.net.http,java.security.jgss,java.sql,java.xml,jdk.httpserver,jdk.jcmd,jdk.jfr,jdk.management,jdk.net,jdk.security.auth,jdk.security.jgss,jdk.unsupported,jdk.zipfs \
- # the first run creates the AOT cache, so that nodes start faster
- && /opt/kaiku/bin/kaiku --version \
+ # this creates the AOT cache, so that nodes start faster
+ && /opt/kaiku/bin/kaiku --print-cache > /dev/null \
  && mkdir -p /var/lib/kaiku
 
 FROM ${BASE}

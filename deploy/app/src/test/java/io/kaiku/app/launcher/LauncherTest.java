@@ -197,6 +197,25 @@ class LauncherTest {
   }
 
   @Test
+  void aReleaseCreatesTheAotCacheBesideItsFirstCommand() throws IOException {
+    source("lib/app.jar", "classes");
+    trainable(jdk);
+    // The training cannot end before the test lets it.
+    Path gate = directory.resolve("gate");
+    script(
+        tools.resolve("nice"),
+        "until [ -e '" + gate + "' ]; do /bin/sleep 0.1; done; shift 2; exec \"$@\"");
+
+    var first = kaiku("node");
+    assertThat(first.out()).contains("<node>").doesNotContain("AOTCache");
+    assertThat(first.err()).isEmpty();
+
+    Files.createFile(gate);
+    assertThat(kaiku("--print-cache").out()).contains(".aot");
+    assertThat(kaiku("node").out()).contains("<-XX:AOTCache=");
+  }
+
+  @Test
   void runsWithoutAnAotCacheIfTrainingFails() throws IOException {
     var first = kaiku("node");
     var second = kaiku("node");
