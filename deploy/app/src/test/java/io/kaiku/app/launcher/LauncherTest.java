@@ -198,6 +198,7 @@ class LauncherTest {
 
   @Test
   void aReleaseCreatesTheAotCacheBesideItsFirstCommand() throws IOException {
+    Files.createDirectory(checkout.resolve("lib"));
     source("lib/app.jar", "classes");
     trainable(jdk);
     // The training cannot end before the test lets it.
