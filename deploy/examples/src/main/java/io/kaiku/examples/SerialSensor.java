@@ -3,6 +3,7 @@ package io.kaiku.examples;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.codec.Codec;
+import java.time.Duration;
 
 /** A sensor whose only link is a serial line responds to a service that has only IP. */
 public final class SerialSensor {
@@ -21,12 +22,11 @@ public final class SerialSensor {
       sensor
           .requests("temperature", Codec.utf8(), Codec.utf8())
           .respond(room -> room.value() + ": 21.5");
+      var temperature = service.requests("temperature", Codec.utf8(), Codec.utf8());
+      // The sensor's offer takes a moment to cross the line.
+      temperature.ready().toCompletableFuture().join();
       System.out.println(
-          service
-              .requests("temperature", Codec.utf8(), Codec.utf8())
-              .request("cellar")
-              .toCompletableFuture()
-              .join());
+          temperature.request("cellar", Duration.ofSeconds(60)).toCompletableFuture().join());
     }
   }
 
