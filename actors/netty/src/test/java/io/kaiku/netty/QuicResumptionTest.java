@@ -201,11 +201,11 @@ class QuicResumptionTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {3, 4, 7})
-  void lostPacketsLoseNoData(int interval) {
+  @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7})
+  void aLostPacketLosesNoData(int number) {
     visit(address);
     try (var proxy = new UdpProxy(address)) {
-      proxy.dropOneIn(interval);
+      proxy.dropOnly(number);
       assertThat(Wait.value(echo(dial(proxy.address())))).isTrue();
     }
   }

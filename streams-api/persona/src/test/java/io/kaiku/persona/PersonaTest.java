@@ -4,6 +4,7 @@ import static io.kaiku.persona.PersonaFixture.done;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kaiku.harness.Wait;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.bytes.Bytes;
@@ -186,7 +187,17 @@ class PersonaTest {
     while (done(bob.transport().peers()).stream().anyMatch(RemotePeer::connected)) {
       bob.switchboard().calls().closeIdleLinks();
     }
-    PersonaFixture.awaitDisconnect(alice.transport(), bob.transport().id());
+    // Both have dialed, so the slower dial can still connect them again.
+    Wait.until(
+        "the caller has noticed",
+        () ->
+            alice.transport().runtime().handle().swarm().peer(bob.transport().id()).isEmpty()
+                || bob.transport()
+                    .runtime()
+                    .handle()
+                    .swarm()
+                    .peer(alice.transport().id())
+                    .isPresent());
 
     assertThat(fixture.who(call)).endsWith(" x");
   }

@@ -38,6 +38,7 @@ public final class UdpProxy implements AutoCloseable {
   private volatile boolean broken;
   private volatile boolean muted;
   private volatile int dropInterval = Integer.MAX_VALUE;
+  private volatile int dropped;
   private volatile int reorderInterval = Integer.MAX_VALUE;
   private volatile int maxPacketSize = Integer.MAX_VALUE;
   private volatile long delayMs;
@@ -103,6 +104,15 @@ public final class UdpProxy implements AutoCloseable {
   /** Drops every n-th packet. */
   public void dropOneIn(int packets) {
     dropInterval = packets;
+  }
+
+  /** Drops only the n-th packet. */
+  public void dropOnly(int number) {
+    dropped = number;
+  }
+
+  private boolean drops(long number) {
+    return number % dropInterval == 0 || number == dropped;
   }
 
   /** Holds every n-th packet back until the next one in its direction has passed. */
@@ -187,7 +197,7 @@ public final class UdpProxy implements AutoCloseable {
         if (!broken
             && (outward || !muted)
             && packet.getLength() <= maxPacketSize
-            && passed.incrementAndGet() % dropInterval != 0) {
+            && !drops(passed.incrementAndGet())) {
           packet.setSocketAddress(outward ? listener : dialer);
           if (delayMs > 0) {
             sendLater(packet, outward);
