@@ -241,7 +241,7 @@ class LinkTest {
     assertThat(Wait.value(upload(size)).size()).isEqualTo(size);
     LOG.error(
         "the substream had {} % of the line's rate",
-        100 * size * 1_000_000_000L / (System.nanoTime() - startNanos) / 11_520);
+        100L * size * 1_000_000_000L / (System.nanoTime() - startNanos) / 11_520);
     assertThat(line.sent.getLast().get() - before).isLessThan(size * 100 / 85);
   }
 
