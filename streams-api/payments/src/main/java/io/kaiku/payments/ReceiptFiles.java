@@ -17,8 +17,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The receipts of one role. Each sale that is open, or not yet settled, has a file whose last line
@@ -27,7 +25,6 @@ import org.slf4j.LoggerFactory;
  */
 final class ReceiptFiles {
 
-  private static final Logger LOG = LoggerFactory.getLogger(ReceiptFiles.class);
   private static final int MAX_LINE_BYTES = 16 << 10;
   private static final String SUFFIX = ".receipts";
 
@@ -48,12 +45,13 @@ final class ReceiptFiles {
     if (Files.notExists(closed)) {
       SafeFiles.replace(closed, "", true);
     }
-    cutTornLine(closed);
     Map<String, String> idsByLine = new HashMap<>();
     for (String id : openIds()) {
-      cutTornLine(fileOf(id));
+      // The receipt that was being appended had neither been sent nor earned any credit.
+      endLastLine(fileOf(id), (torn, isFirst) -> !isFirst);
       idsByLine.put(read(id).toString(), id);
     }
+    endLastClosedLine();
     try (Stream<String> lines = Files.lines(closed)) {
       for (String moved : lines.map(idsByLine::get).filter(Objects::nonNull).toList()) {
         Files.deleteIfExists(fileOf(moved));
@@ -61,11 +59,36 @@ final class ReceiptFiles {
     }
   }
 
+  /** Tells whether an incomplete last line can be removed without losing a receipt. */
+  private interface TornLine {
+    boolean isDispensable(String text, boolean isFirst) throws IOException;
+  }
+
   /**
-   * Removes a last line that a crash or a full disk has left incomplete. One that only lacks its
-   * end, as after an editor, stays.
+   * A receipt that a crash or a full disk has torn on its way to the closed ones is still in its
+   * own file.
    */
-  private static void cutTornLine(Path path) throws IOException {
+  private void endLastClosedLine() throws IOException {
+    endLastLine(
+        closed,
+        (torn, isFirst) -> {
+          for (String id : openIds()) {
+            if (read(id).toString().startsWith(torn)) {
+              return true;
+            }
+          }
+          return false;
+        });
+  }
+
+  /**
+   * Makes a file end with a complete line. A receipt that only lacks its line end, as after an
+   * editor, gets one.
+   *
+   * @throws IOException if the file ends with a part of a receipt that would be lost; it then stays
+   *     unchanged
+   */
+  private static void endLastLine(Path path, TornLine torn) throws IOException {
     try (var file = new RandomAccessFile(path.toFile(), "rw")) {
       long start = file.length();
       for (; start > 0; start--) {
@@ -77,14 +100,21 @@ final class ReceiptFiles {
       byte[] rest = new byte[(int) Math.min(MAX_LINE_BYTES, file.length() - start)];
       file.seek(start);
       file.readFully(rest);
-      if (rest.length > 0) {
-        try {
+      // After a loss of power, some file systems have zeros in place of what was not written.
+      String text = Bytes.wrap(rest).utf8().replace("\0", "");
+      try {
+        if (text.isBlank()) {
+          file.setLength(start);
+        } else {
           var unused = SignedReceipt.parse(TextReader.onlyEntry(Bytes.wrap(rest).utf8()));
           file.write('\n');
-        } catch (MalformedException | IllegalArgumentException e) {
-          LOG.warn("the incomplete last line of {} is removed: {}", path, Causes.describe(e));
-          file.setLength(start);
         }
+      } catch (MalformedException | IllegalArgumentException e) {
+        if (!torn.isDispensable(text, start == 0)) {
+          throw new IOException(
+              path + " ends with an incomplete receipt: " + Causes.describe(e), e);
+        }
+        file.setLength(start);
       }
     }
   }
@@ -119,6 +149,7 @@ final class ReceiptFiles {
       return SignedReceipt.parse(
           text.substring(0, text.lastIndexOf('\n') + 1)
               .lines()
+              .filter(line -> !line.isBlank())
               .reduce("", (earlier, later) -> later));
     } catch (IllegalArgumentException e) {
       throw new IOException(fileOf(id) + " is damaged: " + Causes.describe(e), e);
@@ -129,12 +160,12 @@ final class ReceiptFiles {
   void close(String id, SignedReceipt receipt) throws IOException {
     appending.lock();
     try {
-      cutTornLine(closed); // A full disk may have left one.
+      endLastClosedLine();
       Files.writeString(closed, receipt + "\n", StandardOpenOption.APPEND, StandardOpenOption.SYNC);
+      Files.delete(fileOf(id));
     } finally {
       appending.unlock();
     }
-    Files.delete(fileOf(id));
   }
 
   /** Returns the sum of the closed sales in each currency. */

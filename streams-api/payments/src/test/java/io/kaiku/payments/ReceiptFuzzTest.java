@@ -122,13 +122,27 @@ class ReceiptFuzzTest {
         .hasMessageContainingAll("line 1", "has signed for 11 credits");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"closed.receipts", "open/one.receipts"})
+  void aReceiptThatIsCutOffFailsTheStartAndStays(String name, @TempDir Path directory)
+      throws IOException {
+    Files.createDirectory(directory.resolve("open"));
+    String cut = STORED.substring(0, STORED.length() - 40);
+    Path file = Files.writeString(directory.resolve(name), cut);
+
+    assertThatThrownBy(() -> new ReceiptFiles(directory))
+        .hasMessageContaining("ends with an incomplete receipt");
+    assertThat(file).hasContent(cut);
+  }
+
   @Test
   void aCrashWhileASaleIsClosedCountsItOnce(@TempDir Path directory) throws IOException {
     var files = new ReceiptFiles(directory);
     files.put("one", RECEIPT);
     files.close("one", RECEIPT);
     files.put("one", RECEIPT);
-    Files.writeString(directory.resolve("closed.receipts"), "11 cred", StandardOpenOption.APPEND);
+    Files.writeString(
+        directory.resolve("closed.receipts"), "11 cred\0\0", StandardOpenOption.APPEND);
 
     var reopened = new ReceiptFiles(directory);
     assertThat(reopened.openIds()).isEmpty();
