@@ -5,6 +5,7 @@ import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.limit.Saturating;
 import io.kaiku.kernel.text.TextReader;
+import io.kaiku.payments.core.Terms;
 import io.kaiku.trust.SafeFiles;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -174,8 +175,8 @@ final class ReceiptFiles {
     try (TextReader reader = TextReader.ofPayloads(Files.newInputStream(closed), MAX_LINE_BYTES)) {
       for (TextReader.Line line = reader.nextEntry(); line != null; line = reader.nextEntry()) {
         try {
-          SignedReceipt receipt = SignedReceipt.parse(line.text());
-          totals.merge(receipt.currency(), receipt.amount(), Saturating::add);
+          Terms terms = SignedReceipt.termsOf(line.text());
+          totals.merge(terms.currency(), terms.amountOf(terms.units()), Saturating::add);
         } catch (MalformedException | IllegalArgumentException e) {
           throw new IOException(closed + ", line " + line.number() + ": " + Causes.describe(e), e);
         }

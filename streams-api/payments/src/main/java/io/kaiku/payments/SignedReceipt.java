@@ -43,23 +43,38 @@ public final class SignedReceipt {
    * @throws IllegalArgumentException with the reason if it is not a valid receipt
    */
   public static SignedReceipt parse(String text) {
-    List<String> words = List.of(text.strip().split("\\s+"));
     try {
-      if (words.size() != 3) {
-        throw new MalformedException(
-            "it does not consist of an amount, a currency and a signed part");
-      }
-      SignedReceipt receipt = open(Bytes.wrap(Base64.getUrlDecoder().decode(words.getLast())));
-      if (!words
-          .subList(0, 2)
-          .equals(List.of(Long.toString(receipt.amount()), receipt.currency()))) {
-        throw new MalformedException(
-            "its buyer has signed for " + receipt.amount() + " " + receipt.currency());
-      }
-      return receipt;
+      return open(envelopeOf(text));
     } catch (MalformedException | IllegalArgumentException e) {
       throw new IllegalArgumentException("the receipt is invalid: " + Causes.describe(e), e);
     }
+  }
+
+  /**
+   * Returns the terms of a line that this peer has written, without the cost of verifying its
+   * signature.
+   */
+  static Terms termsOf(String text) throws MalformedException {
+    return Terms.decode(SignedEnvelope.payloadOf(envelopeOf(text)));
+  }
+
+  /**
+   * Returns the signed part of a line, if the amount and the currency before it are those in that
+   * part.
+   */
+  private static Bytes envelopeOf(String text) throws MalformedException {
+    List<String> words = List.of(text.strip().split("\\s+"));
+    if (words.size() != 3) {
+      throw new MalformedException(
+          "it does not consist of an amount, a currency and a signed part");
+    }
+    Bytes envelope = Bytes.wrap(Base64.getUrlDecoder().decode(words.getLast()));
+    Terms terms = Terms.decode(SignedEnvelope.payloadOf(envelope));
+    long amount = terms.amountOf(terms.units());
+    if (!words.subList(0, 2).equals(List.of(Long.toString(amount), terms.currency()))) {
+      throw new MalformedException("its signed part is for " + amount + " " + terms.currency());
+    }
+    return envelope;
   }
 
   /**

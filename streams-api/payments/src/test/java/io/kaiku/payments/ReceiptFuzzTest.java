@@ -119,7 +119,7 @@ class ReceiptFuzzTest {
 
     Files.writeString(closed, STORED.substring(1) + "\n");
     assertThatThrownBy(new ReceiptFiles(directory)::closedTotals)
-        .hasMessageContainingAll("line 1", "has signed for 11 credits");
+        .hasMessageContainingAll("line 1", "its signed part is for 11 credits");
   }
 
   @ParameterizedTest

@@ -100,7 +100,7 @@ public final class SignedEnvelope {
   }
 
   /** Returns the payload of an envelope that was verified earlier, without verifying it again. */
-  static Bytes payloadOf(Bytes opened) throws MalformedException {
+  public static Bytes payloadOf(Bytes opened) throws MalformedException {
     return ProtoBytes.fromByteString(LIMITS.parse(opened, EnvelopeMessage.parser()).getPayload());
   }
 
