@@ -2,6 +2,8 @@ package io.kaiku.app.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.harness.Wait;
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -207,12 +209,16 @@ class LauncherTest {
         tools.resolve("nice"),
         "until [ -e '" + gate + "' ]; do /bin/sleep 0.1; done; shift 2; exec \"$@\"");
 
-    var first = kaiku("node");
+    var first = kaiku(Map.of("KAIKU_DATA_DIR", "/data"), "node");
     assertThat(first.out()).contains("<node>").doesNotContain("AOTCache");
     assertThat(first.err()).isEmpty();
 
     Files.createFile(gate);
-    assertThat(kaiku("--print-cache").out()).contains(".aot");
+    File lib = checkout.resolve("lib").toFile();
+    Wait.until(
+        "the cache exists", () -> lib.list((parent, name) -> name.endsWith(".aot")).length > 0);
+    assertThat(Path.of(kaiku("--print-cache").out().lines().findFirst().orElseThrow()))
+        .hasContent("trained");
     assertThat(kaiku("node").out()).contains("<-XX:AOTCache=");
   }
 
@@ -400,7 +406,7 @@ class LauncherTest {
         java,
         """
         for option; do
-          case $option in -XX:AOTCacheOutput=*) echo trained > "${option#*=}" ;; esac
+          case $option in -XX:AOTCacheOutput=*) echo "trained${KAIKU_DATA_DIR:-}" > "${option#*=}" ;; esac
         done
         """
             + Files.readString(java).replaceFirst("#!/bin/sh\n", ""));
