@@ -163,10 +163,8 @@ public final class CommandPeer implements AutoCloseable {
     beforeStop.run();
     try {
       // A device first sends what it has queued, and limits that time itself.
-      boolean isDevice = !"\"\"".equals(peer.settings().get("kaiku.link.neighbour"));
-      peer.stop()
-          .toCompletableFuture()
-          .get(isDevice ? Long.MAX_VALUE : STOP_TIMEOUT_S, TimeUnit.SECONDS);
+      long timeoutS = peer.runtime().hasNeighbour() ? Long.MAX_VALUE : STOP_TIMEOUT_S;
+      peer.stop().toCompletableFuture().get(timeoutS, TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
       throw new CommandException(
           ExitCode.FAILED, "the peer did not stop gracefully: " + Causes.describe(e), e);

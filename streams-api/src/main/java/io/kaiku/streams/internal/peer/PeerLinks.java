@@ -13,17 +13,13 @@ import io.kaiku.node.TransportFactory;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.streams.internal.ProxySettings;
 import io.kaiku.swarm.dial.DialPolicy;
-import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -39,16 +35,7 @@ public final class PeerLinks {
   private static final Pattern LINE = Pattern.compile("(?<name>\\S.*):(?<rate>[0-9]{1,9})");
   private static final int MIN_BITS_PER_SECOND = 9_600;
 
-  /**
-   * A line is quiet if it sends less than a quarter of what it could in the time that this many
-   * bytes take.
-   */
-  private static final int WINDOW_BYTES = 3_000;
-
-  private static final long MIN_WINDOW_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
-  private static final long MAX_DRAIN_NANOS = TimeUnit.MINUTES.toNanos(10);
-
-  private final LongAdder sent = new LongAdder();
+  private final LineDrain drain = new LineDrain();
   private final Optional<Line> neighbour;
   private final List<Line> devices;
 
@@ -65,7 +52,7 @@ public final class PeerLinks {
     neighbour =
         Optional.of(all.getString(NEIGHBOUR))
             .filter(text -> !text.isEmpty())
-            .map(text -> counting(parse(NEIGHBOUR, text, links)));
+            .map(text -> drain.counting(parse(NEIGHBOUR, text, links)));
     devices = all.getStringList(DEVICES).stream().map(text -> parse(DEVICES, text, links)).toList();
     List<String> names =
         Stream.concat(neighbour.stream(), devices.stream()).map(Line::name).toList();
@@ -122,58 +109,16 @@ public final class PeerLinks {
     }
   }
 
-  private Line counting(Line line) {
-    return new Line(
-        line.name(),
-        line.bitsPerSecond(),
-        () -> {
-          ByteLink.Streams streams =
-              Objects.requireNonNull(line.link().open(), "the link has returned no streams");
-          return new ByteLink.Streams(
-              streams.in(),
-              new FilterOutputStream(streams.out()) {
-                @Override
-                public void write(byte[] bytes, int offset, int length) throws IOException {
-                  out.write(bytes, offset, length);
-                  sent.add(length);
-                }
-              });
-        });
+  /** Returns whether the peer has only the line to a neighbour. */
+  boolean hasNeighbour() {
+    return neighbour.isPresent();
   }
 
-  /**
-   * Waits until a device has sent what it has queued, which can take its line much longer than a
-   * shutdown otherwise may.
-   */
-  CompletionStage<Void> drain(PeerHandle device) {
+  /** Completes when a device has sent what it has queued, and at once for any other peer. */
+  CompletionStage<Void> drain(PeerHandle peer) {
     return neighbour
-        .map(line -> drain(device, line, System.nanoTime() + MAX_DRAIN_NANOS))
+        .map(line -> drain.await(peer, line))
         .orElseGet(() -> CompletableFuture.completedStage(null));
-  }
-
-  /**
-   * The ping of a circuit follows its data, so it also outlasts a pause after lost packets. It
-   * fails if the line is dead.
-   */
-  private CompletionStage<Void> drain(PeerHandle device, Line line, long endNanos) {
-    long before = sent.sum();
-    long windowNanos = Math.max(MIN_WINDOW_NANOS, line.nanosFor(WINDOW_BYTES));
-    Stream<CompletableFuture<?>> pings =
-        device.swarm().peers().stream()
-            .flatMap(peer -> peer.connections().stream())
-            .map(connection -> connection.ping().toCompletableFuture());
-    CompletableFuture<?> window =
-        new CompletableFuture<Void>().completeOnTimeout(null, windowNanos, TimeUnit.NANOSECONDS);
-    return CompletableFuture.allOf(
-            Stream.concat(pings, Stream.of(window)).toArray(CompletableFuture<?>[]::new))
-        .orTimeout(endNanos - System.nanoTime(), TimeUnit.NANOSECONDS)
-        .handle(
-            (done, failure) ->
-                line.nanosFor(Math.toIntExact(sent.sum() - before)) >= windowNanos / 4
-                    && endNanos - System.nanoTime() > 0)
-        .thenCompose(
-            isBusy ->
-                isBusy ? drain(device, line, endNanos) : CompletableFuture.completedStage(null));
   }
 
   /** Adds the lines of the devices to the listen addresses. */

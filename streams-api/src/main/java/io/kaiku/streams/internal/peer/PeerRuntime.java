@@ -475,6 +475,11 @@ public final class PeerRuntime {
     return handle.isOpen();
   }
 
+  /** Returns whether the peer has only a line to a neighbour, so that its stop can take minutes. */
+  public boolean hasNeighbour() {
+    return links.hasNeighbour();
+  }
+
   /** Returns whether the peer publishes through an uplink. */
   public boolean isDevice() {
     return protocols.uplink().isDevice();
