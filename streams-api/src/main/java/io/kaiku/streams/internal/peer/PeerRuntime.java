@@ -6,7 +6,6 @@ import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.gossipsub.actor.PubSub;
 import io.kaiku.kademlia.actor.KademliaModule;
-import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.PeerId;
@@ -22,7 +21,6 @@ import io.kaiku.node.metrics.Counters;
 import io.kaiku.node.metrics.MetricNames;
 import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.ProtocolModule;
-import io.kaiku.node.swarm.Authorizers;
 import io.kaiku.overlay.OverlayService;
 import io.kaiku.overlay.actor.ReportRouterModule;
 import io.kaiku.resume.PeerResumption;
@@ -66,7 +64,6 @@ import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.dispatch.MonitorableThreadFactory;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /**
  * The running parts of a peer. It connects them at the start and stops them in order. The builder
@@ -81,9 +78,6 @@ public final class PeerRuntime {
 
   /** Leaves time to close the connections within a phase of Pekko's shutdown, which has 5 s. */
   private static final long LAST_PUBLISHES_MS = 2_000;
-
-  private static final long POLICY_WAIT_MS = 15_000;
-  private static final long NEWER_POLICY_WAIT_MS = 5_000;
 
   private final SharedRuntime shared;
   private final PeerHandle handle;
@@ -196,7 +190,8 @@ public final class PeerRuntime {
               if (!shared.ownsSystem()) {
                 var unused = runtime.stopped.thenRun(new ShutdownPhases(runtime)::cancel);
               }
-              return runtime.awaitPolicy(options).thenApply(done -> started);
+              return FirstPolicy.await(runtime.handle, runtime.seeds, options)
+                  .thenApply(done -> started);
             })
         .exceptionallyCompose(
             failure ->
@@ -329,37 +324,6 @@ public final class PeerRuntime {
                     joined.run();
                   }
                 });
-  }
-
-  /**
-   * Waits for the first seed, whose handshake brings the current policy, so that the application's
-   * first operations are not denied by a missing or an older one. The stage never fails.
-   */
-  private CompletionStage<?> awaitPolicy(Options options) {
-    Authorizer authorizer = Authorizers.of(handle.swarm());
-    // A peer that only dials gets the policy with its first connection.
-    if (!authorizer.needsPolicy()
-        || protocols.trust().filter(TrustModule::isAtHome).isPresent()
-        || (options.seeds().isEmpty() && options.node().listen().isEmpty())) {
-      return CompletableFuture.completedFuture(true);
-    }
-    return seeds
-        .first()
-        .handle((seed, failure) -> true)
-        .toCompletableFuture()
-        .completeOnTimeout(
-            false,
-            authorizer.policy() == null ? POLICY_WAIT_MS : NEWER_POLICY_WAIT_MS,
-            TimeUnit.MILLISECONDS)
-        .thenRun(
-            () -> {
-              if (Authorizers.of(handle.swarm()).policy() == null) {
-                LoggerFactory.getLogger("io.kaiku.access")
-                    .warn(
-                        "this peer denies everything until it has a policy; apply the first one"
-                            + " with `kaiku policy apply`");
-              }
-            });
   }
 
   public ActorSystem<?> system() {
