@@ -5,7 +5,6 @@ import io.kaiku.kernel.net.Line;
 import io.kaiku.node.PeerHandle;
 import java.io.FilterOutputStream;
 import java.io.IOException;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -18,14 +17,11 @@ import java.util.stream.Stream;
  */
 final class LineDrain {
 
-  /**
-   * The line is watched for as long as it takes to carry this many bytes, which are a few packets.
-   */
+  /** Each round watches the line for as long as it takes to carry this many bytes. */
   private static final int WINDOW_BYTES = 3_000;
 
   private static final long MIN_WINDOW_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
   private static final long MAX_WAIT_NANOS = TimeUnit.MINUTES.toNanos(10);
-
   private final LongAdder sent = new LongAdder();
 
   /** Returns a line whose output this object counts. */
@@ -34,8 +30,7 @@ final class LineDrain {
         line.name(),
         line.bitsPerSecond(),
         () -> {
-          ByteLink.Streams streams =
-              Objects.requireNonNull(line.link().open(), "the link has returned no streams");
+          ByteLink.Streams streams = line.link().open();
           return new ByteLink.Streams(
               streams.in(),
               new FilterOutputStream(streams.out()) {
