@@ -121,7 +121,7 @@
               <outputDirectory>${launcher.lib}</outputDirectory>
             </configuration>
           </execution>
-          <!-- BusClassPath looks for the jars in this directory. -->
+          <!-- WorkerClassPath looks for the jars in this directory. -->
           <execution>
             <id>rivals</id>
             <phase>package</phase>

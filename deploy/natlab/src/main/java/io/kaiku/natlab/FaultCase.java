@@ -1,7 +1,7 @@
 package io.kaiku.natlab;
 
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.lab.bench.bus.FileTrees;
+import io.kaiku.lab.bench.process.FileTrees;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;

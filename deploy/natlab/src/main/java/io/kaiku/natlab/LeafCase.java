@@ -3,7 +3,7 @@ package io.kaiku.natlab;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.harness.Jvm;
 import io.kaiku.interop.PeerProcess;
-import io.kaiku.lab.bench.bus.FileTrees;
+import io.kaiku.lab.bench.process.FileTrees;
 import io.kaiku.leaf.Leaf;
 import java.io.File;
 import java.io.IOException;

@@ -6,7 +6,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.lab.bench.bus.FileTrees;
+import io.kaiku.lab.bench.process.FileTrees;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,8 +2,8 @@ package io.kaiku.natlab;
 
 import io.kaiku.harness.HistoryFile;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.lab.bench.bus.EventContent;
-import io.kaiku.lab.bench.bus.Payload;
+import io.kaiku.lab.bench.worker.EventContent;
+import io.kaiku.lab.bench.worker.Payload;
 import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.Worker;
 import io.kaiku.lab.faults.Workload;

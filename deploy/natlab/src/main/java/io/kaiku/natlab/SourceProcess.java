@@ -1,10 +1,10 @@
 package io.kaiku.natlab;
 
-import io.kaiku.lab.bench.bus.EventContent;
-import io.kaiku.lab.bench.bus.NatsConnections;
-import io.kaiku.lab.bench.bus.NatsServer;
-import io.kaiku.lab.bench.bus.Payload;
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.rival.NatsConnections;
+import io.kaiku.lab.bench.rival.NatsServer;
+import io.kaiku.lab.bench.rival.TlsCredentials;
+import io.kaiku.lab.bench.worker.EventContent;
+import io.kaiku.lab.bench.worker.Payload;
 import io.kaiku.lab.faults.Worker;
 import io.kaiku.lab.faults.Workload;
 import io.nats.client.Connection;

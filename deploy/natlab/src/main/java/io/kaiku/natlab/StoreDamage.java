@@ -1,6 +1,6 @@
 package io.kaiku.natlab;
 
-import io.kaiku.lab.bench.bus.FileTrees;
+import io.kaiku.lab.bench.process.FileTrees;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

@@ -2,7 +2,7 @@ package io.kaiku.architecture.pairs;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.lab.bench.durable.FreePorts;
+import io.kaiku.lab.bench.process.FreePorts;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.bus.TopicDefinition;

@@ -11,7 +11,7 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.addr.Protocol;
 import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.kernel.belief.Odds;
-import io.kaiku.lab.bench.durable.FreePorts;
+import io.kaiku.lab.bench.process.FreePorts;
 import io.kaiku.nats.NatsGateway;
 import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.KaikuException;

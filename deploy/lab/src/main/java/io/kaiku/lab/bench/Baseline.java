@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench;
 
+import io.kaiku.lab.bench.compare.OptionChecks;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

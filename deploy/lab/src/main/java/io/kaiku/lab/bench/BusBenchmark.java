@@ -5,10 +5,13 @@ import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.lab.bench.BusWorkload.Kind;
 import io.kaiku.lab.bench.bus.BusSystem;
-import io.kaiku.lab.bench.bus.NatsServer;
-import io.kaiku.lab.bench.bus.Payload;
-import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.kaiku.lab.bench.bus.ZenohWorker;
+import io.kaiku.lab.bench.compare.OptionChecks;
+import io.kaiku.lab.bench.process.BenchDirectory;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.rival.NatsServer;
+import io.kaiku.lab.bench.rival.TlsCredentials;
+import io.kaiku.lab.bench.worker.Payload;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -97,7 +100,10 @@ final class BusBenchmark implements Callable<Integer>, Measurable {
     List<BusWorkload> workloads = workloads();
     List<BusSystem> rivals = rivals();
     for (BusSystem rival : rivals) {
-      var unused = BusClassPath.of(rival, options.optionalLibraries); // fails before the first run
+      var unused =
+          WorkerClassPath.withRival(
+              WorkerClassPath.kaiku(options.optionalLibraries),
+              rival.label()); // fails before the first run
     }
     if (rivals.contains(BusSystem.NATS)) {
       NatsServer.build();

@@ -1,7 +1,8 @@
 package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.TimeConverter;
-import io.kaiku.lab.bench.bus.EventContent;
+import io.kaiku.lab.bench.compare.OptionChecks;
+import io.kaiku.lab.bench.worker.EventContent;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

@@ -1,7 +1,7 @@
 package io.kaiku.lab.bench;
 
 import io.kaiku.lab.bench.Benchmark.Metric;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
 import java.util.Map;
 
 /** The result of one system in one {@link BusWorkload}. Only a faultless run has figures. */

@@ -4,7 +4,7 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.lab.bench.Benchmark.Metric;
 import io.kaiku.lab.bench.Measurements.Row;
 import io.kaiku.lab.bench.bus.BusSystem;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

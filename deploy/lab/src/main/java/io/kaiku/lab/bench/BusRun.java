@@ -6,15 +6,18 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.lab.bench.Benchmark.Metric;
 import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.BusWorker;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
-import io.kaiku.lab.bench.bus.EventContent;
-import io.kaiku.lab.bench.bus.NatsServer;
-import io.kaiku.lab.bench.bus.ObserverSwitch;
-import io.kaiku.lab.bench.bus.Payload;
 import io.kaiku.lab.bench.bus.SharedProgress;
-import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.kaiku.lab.bench.bus.ZenohWorker;
-import io.kaiku.lab.bench.durable.FreePorts;
+import io.kaiku.lab.bench.process.DelayProxy;
+import io.kaiku.lab.bench.process.FreePorts;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.process.WorkerProcess;
+import io.kaiku.lab.bench.rival.NatsServer;
+import io.kaiku.lab.bench.rival.TlsCredentials;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
+import io.kaiku.lab.bench.worker.EventContent;
+import io.kaiku.lab.bench.worker.ObserverSwitch;
+import io.kaiku.lab.bench.worker.Payload;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -211,7 +214,9 @@ final class BusRun {
       if (options.compressed) {
         command.add("-Dkaiku.gossipsub.topic.compression=on");
       }
-      String classPath = BusClassPath.of(system, options.optionalLibraries);
+      String classPath =
+          WorkerClassPath.withRival(
+              WorkerClassPath.kaiku(options.optionalLibraries), system.label());
       command.addAll(
           system == BusSystem.KAIKU && workload.traffic().border()
               ? sites.serviceOptions(classPath)

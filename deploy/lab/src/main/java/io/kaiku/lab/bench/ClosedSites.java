@@ -4,10 +4,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.ChildJvm;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.lab.bench.bus.NatsServer;
-import io.kaiku.lab.bench.bus.ObserverSwitch;
-import io.kaiku.lab.bench.bus.TlsCredentials;
-import io.kaiku.lab.bench.durable.FreePorts;
+import io.kaiku.lab.bench.process.DelayProxy;
+import io.kaiku.lab.bench.process.FreePorts;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.process.WorkerProcess;
+import io.kaiku.lab.bench.rival.NatsServer;
+import io.kaiku.lab.bench.rival.TlsCredentials;
+import io.kaiku.lab.bench.worker.ObserverSwitch;
 import io.kaiku.trust.NetworkDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -44,7 +47,7 @@ final class ClosedSites implements AutoCloseable {
         "-Dkaiku.trust.ticket-file=" + ticket("service"),
         "-D" + ObserverSwitch.PROPERTY + "=" + ObserverSwitch.ALWAYS,
         "-cp",
-        BusClassPath.withLibrary(classPath, "kamon"));
+        WorkerClassPath.withLibrary(classPath, "kamon"));
   }
 
   private Path ticket(String service) throws IOException {

@@ -4,6 +4,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.lab.bench.compare.OptionChecks;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

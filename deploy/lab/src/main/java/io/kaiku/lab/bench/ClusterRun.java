@@ -1,9 +1,10 @@
 package io.kaiku.lab.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kaiku.lab.bench.bus.BusSystem;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
 import io.kaiku.lab.bench.cluster.ClusterWorker;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.process.WorkerProcess;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -67,7 +68,7 @@ final class ClusterRun implements AutoCloseable {
   private void startWorkers() throws IOException {
     List<String> program = new ArrayList<>(options.jvmOptions);
     // Kamon is among the optional libraries, and holds the counters.
-    program.addAll(List.of("-cp", BusClassPath.of(BusSystem.KAIKU, true)));
+    program.addAll(List.of("-cp", WorkerClassPath.kaiku(true)));
     program.addAll(
         List.of(
             ClusterWorker.class.getName(),

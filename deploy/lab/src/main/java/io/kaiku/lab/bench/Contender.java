@@ -4,6 +4,8 @@ import io.kaiku.app.cli.ChildJvm;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.lab.bench.process.CpuAffinity;
+import io.kaiku.lab.bench.process.WorkerProcess;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -5,11 +5,14 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.lab.bench.Benchmark.Metric;
-import io.kaiku.lab.bench.bus.NatsServer;
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.compare.OptionChecks;
 import io.kaiku.lab.bench.durable.DurableSystem;
 import io.kaiku.lab.bench.durable.RivalCluster;
 import io.kaiku.lab.bench.durable.Setup;
+import io.kaiku.lab.bench.process.BenchDirectory;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.rival.NatsServer;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.security.GeneralSecurityException;
@@ -117,7 +120,9 @@ final class DurableBenchmark implements Callable<Integer>, Measurable {
             .filter(rival -> against.contains(rival.label()) && !workloads.isEmpty())
             .toList();
     for (DurableSystem rival : rivals) {
-      var unused = BusClassPath.of(rival); // fails before the first run
+      var unused =
+          WorkerClassPath.withRival(
+              WorkerClassPath.kaiku(false), rival.label()); // fails before the first run
       RivalCluster.install(rival);
     }
     var credentials = new TlsCredentials(BenchDirectory.createIn(options.directory));

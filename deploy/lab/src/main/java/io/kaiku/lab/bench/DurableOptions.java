@@ -1,6 +1,7 @@
 package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.lab.bench.compare.OptionChecks;
 import io.kaiku.lab.bench.durable.TopicSet;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,14 +4,16 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.lab.bench.Benchmark.Metric;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
-import io.kaiku.lab.bench.bus.FileTrees;
-import io.kaiku.lab.bench.bus.TlsCredentials;
 import io.kaiku.lab.bench.durable.AcknowledgedLoad;
 import io.kaiku.lab.bench.durable.DurableWorker;
 import io.kaiku.lab.bench.durable.RivalCluster;
 import io.kaiku.lab.bench.durable.Setup;
 import io.kaiku.lab.bench.durable.TopicSet;
+import io.kaiku.lab.bench.process.FileTrees;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.process.WorkerProcess;
+import io.kaiku.lab.bench.rival.TlsCredentials;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -207,7 +209,7 @@ final class DurableRun implements AutoCloseable {
     command.addAll(
         List.of(
             "-cp",
-            BusClassPath.of(setup.system()),
+            WorkerClassPath.withRival(WorkerClassPath.kaiku(false), setup.system().label()),
             DurableWorker.class.getName(),
             setup.system().name(),
             Boolean.toString(setup.syncs()),

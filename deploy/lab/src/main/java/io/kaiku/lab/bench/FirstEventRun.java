@@ -1,8 +1,11 @@
 package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.ChildJvm;
-import io.kaiku.lab.bench.bus.BusSystem;
 import io.kaiku.lab.bench.bus.FirstEventWorker;
+import io.kaiku.lab.bench.process.BenchDirectory;
+import io.kaiku.lab.bench.process.DelayProxy;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.process.WorkerProcess;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,7 +44,7 @@ final class FirstEventRun implements AutoCloseable {
   /** Returns the command of a JVM without options, and without the optional libraries. */
   List<String> plainJvm() throws IOException {
     var command = new ArrayList<>(WorkerProcess.plainJava());
-    command.addAll(sites.serviceOptions(BusClassPath.of(BusSystem.KAIKU, false)));
+    command.addAll(sites.serviceOptions(WorkerClassPath.kaiku(false)));
     return command;
   }
 

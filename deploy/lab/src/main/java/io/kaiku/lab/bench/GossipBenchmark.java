@@ -1,6 +1,9 @@
 package io.kaiku.lab.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.lab.bench.compare.OptionChecks;
+import io.kaiku.lab.bench.process.CpuAffinity;
+import io.kaiku.lab.bench.process.WorkerProcess;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -2,9 +2,10 @@ package io.kaiku.lab.bench;
 
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigRenderOptions;
-import io.kaiku.lab.bench.durable.FreePorts;
 import io.kaiku.lab.bench.durable.Setup;
 import io.kaiku.lab.bench.durable.TopicSet;
+import io.kaiku.lab.bench.process.DelayProxy;
+import io.kaiku.lab.bench.process.FreePorts;
 import io.kaiku.streams.Keys;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,7 +1,9 @@
 package io.kaiku.lab.bench;
 
 import io.kaiku.lab.bench.Benchmark.Metric;
-import io.kaiku.lab.bench.bus.ObserverSwitch;
+import io.kaiku.lab.bench.compare.OptionChecks;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.worker.ObserverSwitch;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
@@ -45,6 +47,6 @@ final class ObserverOption {
     return List.of(
         "-D" + ObserverSwitch.PROPERTY + "=" + library,
         "-cp",
-        BusClassPath.withLibrary(classPath, library));
+        WorkerClassPath.withLibrary(classPath, library));
   }
 }

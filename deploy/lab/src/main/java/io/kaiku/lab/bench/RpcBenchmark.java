@@ -7,8 +7,11 @@ import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.lab.bench.Benchmark.Metric;
 import io.kaiku.lab.bench.Measurements.Row;
 import io.kaiku.lab.bench.bus.BusSystem;
-import io.kaiku.lab.bench.bus.NatsServer;
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.compare.OptionChecks;
+import io.kaiku.lab.bench.process.BenchDirectory;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.rival.NatsServer;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.util.ArrayList;
@@ -135,10 +138,10 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
         spec, entities == 0 || roundTripMs == 0, "--entities excludes --round-trip-ms");
     observer.validate(spec, !against.isEmpty() || border || entities > 0, seconds);
     Map<String, String> classPaths = new LinkedHashMap<>();
-    String classPath = BusClassPath.of(BusSystem.KAIKU, false);
+    String classPath = WorkerClassPath.kaiku(false);
     // The keeper of the entities has a data directory.
     classPaths.put(
-        KAIKU, entities > 0 ? BusClassPath.withLibrary(classPath, "h2-mvstore") : classPath);
+        KAIKU, entities > 0 ? WorkerClassPath.withLibrary(classPath, "h2-mvstore") : classPath);
     if (entities > 0) {
       classPaths.put(UNKEYED, classPaths.get(KAIKU));
     }
@@ -151,9 +154,10 @@ final class RpcBenchmark implements Callable<Integer>, Measurable {
       classPaths.put(
           rival,
           switch (rival) {
-            case "nats" -> BusClassPath.of(BusSystem.NATS, false);
-            case "grpc" -> BusClassPath.withGrpc();
-            default -> BusClassPath.withSharding();
+            case "nats" ->
+                WorkerClassPath.withRival(WorkerClassPath.kaiku(false), BusSystem.NATS.label());
+            case "grpc" -> WorkerClassPath.withRival(WorkerClassPath.kaiku(false), "grpc");
+            default -> WorkerClassPath.withRival(WorkerClassPath.kaiku(false), "sharding");
           });
     }
     if (against.contains("nats")) {

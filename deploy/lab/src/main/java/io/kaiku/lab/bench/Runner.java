@@ -2,6 +2,7 @@ package io.kaiku.lab.bench;
 
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.lab.bench.compare.OptionChecks;
 import java.io.IOException;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;

@@ -4,7 +4,7 @@ import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.Output;
 import io.kaiku.app.cli.OutputOptions;
-import io.kaiku.lab.bench.bus.FileTrees;
+import io.kaiku.lab.bench.process.FileTrees;
 import io.kaiku.lab.bench.soak.SoakChecker;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -1,9 +1,10 @@
 package io.kaiku.lab.bench;
 
 import com.typesafe.config.ConfigUtil;
-import io.kaiku.lab.bench.bus.BusSystem;
-import io.kaiku.lab.bench.bus.FileTrees;
-import io.kaiku.lab.bench.durable.FreePorts;
+import io.kaiku.lab.bench.process.FileTrees;
+import io.kaiku.lab.bench.process.FreePorts;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.process.WorkerProcess;
 import io.kaiku.lab.bench.soak.SoakWorker;
 import io.kaiku.lab.bench.soak.WorkerRole;
 import io.kaiku.lab.faults.BusSetup;
@@ -173,8 +174,7 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
       java.addAll(JVM_OPTIONS);
       java.add(SMALL_SEGMENTS);
       java.addAll(options.jvmOptions);
-      java.addAll(
-          List.of("-cp", BusClassPath.of(BusSystem.KAIKU, true), SoakWorker.class.getName()));
+      java.addAll(List.of("-cp", WorkerClassPath.kaiku(true), SoakWorker.class.getName()));
       launch(node, java, setupOf(node));
     }
     awaitStarted(nodes);

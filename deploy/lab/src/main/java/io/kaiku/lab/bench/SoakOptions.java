@@ -3,6 +3,7 @@ package io.kaiku.lab.bench;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.app.cli.TimeConverter;
+import io.kaiku.lab.bench.compare.OptionChecks;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

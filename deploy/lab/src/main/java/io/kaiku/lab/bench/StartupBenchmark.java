@@ -6,6 +6,8 @@ import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.lab.bench.FirstEventRun.Times;
+import io.kaiku.lab.bench.compare.OptionChecks;
+import io.kaiku.lab.bench.process.WorkerProcess;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -8,6 +8,7 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.lab.bench.RowResult.Status;
 import io.kaiku.lab.bench.Suite.Row;
 import io.kaiku.lab.bench.Suite.Run;
+import io.kaiku.lab.bench.compare.OptionChecks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -8,11 +8,14 @@ import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.cli.TimeConverter;
 import io.kaiku.kernel.error.Causes;
 import io.kaiku.lab.bench.Benchmark.Metric;
-import io.kaiku.lab.bench.bus.NatsServer;
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.compare.OptionChecks;
 import io.kaiku.lab.bench.durable.DurableSystem;
 import io.kaiku.lab.bench.durable.RivalCluster;
 import io.kaiku.lab.bench.durable.Setup;
+import io.kaiku.lab.bench.process.BenchDirectory;
+import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.rival.NatsServer;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -151,7 +154,10 @@ final class TableBenchmark implements Callable<Integer>, Measurable {
     DurableOptions options = checkedOptions();
     var credentials = new TlsCredentials(BenchDirectory.createIn(directory));
     if (!against.isEmpty()) {
-      var unused = BusClassPath.of(DurableSystem.NATS); // fails before the first run
+      var unused =
+          WorkerClassPath.withRival(
+              WorkerClassPath.kaiku(false),
+              DurableSystem.NATS.label()); // fails before the first run
       RivalCluster.install(DurableSystem.NATS);
       credentials.generate();
     }

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.lab.bench.Benchmark.Metric;
+import io.kaiku.lab.bench.process.WorkerProcess;
 import io.kaiku.simkit.LinearizabilityChecker;
 import java.io.IOException;
 import java.util.ArrayList;

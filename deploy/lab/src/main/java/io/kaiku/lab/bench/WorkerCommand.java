@@ -13,6 +13,7 @@ import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.app.perf.PerfProtocol;
 import io.kaiku.app.perf.dialer.DialerPool;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.lab.bench.process.BenchDirectory;
 import io.kaiku.lab.bench.worker.WorkerLoop;
 import io.kaiku.payments.Goods;
 import io.kaiku.payments.Payments;

@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.lab.bench.Benchmark.Metric;
 import io.kaiku.lab.bench.BusWorkload.Kind;
 import io.kaiku.lab.bench.bus.BusSystem;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;

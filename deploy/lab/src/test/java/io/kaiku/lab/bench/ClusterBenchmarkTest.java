@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.lab.LabProcess;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

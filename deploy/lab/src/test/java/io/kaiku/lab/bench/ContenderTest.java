@@ -2,6 +2,7 @@ package io.kaiku.lab.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.lab.bench.process.CpuAffinity;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

@@ -4,6 +4,8 @@ import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.kernel.crypto.NativeCrypto;
+import io.kaiku.lab.bench.rival.TlsCredentials;
+import io.kaiku.lab.bench.worker.EventContent;
 import io.kaiku.lab.bench.worker.WorkerLoop;
 import java.io.IOException;
 import java.nio.file.Path;

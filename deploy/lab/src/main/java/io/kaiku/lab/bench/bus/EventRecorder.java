@@ -1,6 +1,9 @@
 package io.kaiku.lab.bench.bus;
 
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
+import io.kaiku.lab.bench.worker.Payload;
+import io.kaiku.lab.bench.worker.SequenceChecker;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;

@@ -3,6 +3,8 @@ package io.kaiku.lab.bench.bus;
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.lab.bench.worker.CircuitCheck;
+import io.kaiku.lab.bench.worker.ObserverSwitch;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;

@@ -1,5 +1,7 @@
 package io.kaiku.lab.bench.bus;
 
+import io.kaiku.lab.bench.worker.EventContent;
+import io.kaiku.lab.bench.worker.Payload;
 import java.util.Arrays;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;

@@ -1,5 +1,7 @@
 package io.kaiku.lab.bench.bus;
 
+import io.kaiku.lab.bench.rival.NatsConnections;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import io.nats.client.Connection;
 import io.nats.client.Dispatcher;
 import java.io.IOException;

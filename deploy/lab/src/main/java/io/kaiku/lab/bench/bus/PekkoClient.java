@@ -1,6 +1,8 @@
 package io.kaiku.lab.bench.bus;
 
 import io.kaiku.app.peer.CommandFutures;
+import io.kaiku.lab.bench.rival.PekkoMember;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import java.util.List;
 import org.apache.pekko.actor.AbstractActor;
 import org.apache.pekko.actor.ActorRef;

@@ -1,5 +1,7 @@
 package io.kaiku.lab.bench.bus;
 
+import io.kaiku.lab.bench.process.ExternalTool;
+import io.kaiku.lab.bench.process.ToolCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

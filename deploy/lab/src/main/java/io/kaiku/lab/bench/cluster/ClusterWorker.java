@@ -1,7 +1,7 @@
 package io.kaiku.lab.bench.cluster;
 
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
 import io.kaiku.lab.bench.worker.WorkerLoop;
 import io.kaiku.node.config.PekkoSettings;
 import java.lang.management.ManagementFactory;

@@ -2,8 +2,8 @@ package io.kaiku.lab.bench.durable;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.lab.bench.bus.EventContent;
-import io.kaiku.lab.bench.bus.Payload;
+import io.kaiku.lab.bench.worker.EventContent;
+import io.kaiku.lab.bench.worker.Payload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;

@@ -2,7 +2,7 @@ package io.kaiku.lab.bench.durable;
 
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.CommandPeer;
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import io.kaiku.lab.bench.worker.WorkerLoop;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;

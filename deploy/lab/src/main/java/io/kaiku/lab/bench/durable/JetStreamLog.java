@@ -1,7 +1,7 @@
 package io.kaiku.lab.bench.durable;
 
-import io.kaiku.lab.bench.bus.NatsConnections;
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.rival.NatsConnections;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import io.nats.client.Connection;
 import io.nats.client.ConsumeOptions;
 import io.nats.client.ConsumerContext;

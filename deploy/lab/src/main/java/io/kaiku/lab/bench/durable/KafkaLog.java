@@ -1,6 +1,6 @@
 package io.kaiku.lab.bench.durable;
 
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashMap;

@@ -1,9 +1,9 @@
 package io.kaiku.lab.bench.durable;
 
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.lab.bench.bus.DeliveryFaults;
-import io.kaiku.lab.bench.bus.Payload;
-import io.kaiku.lab.bench.bus.SequenceChecker;
+import io.kaiku.lab.bench.worker.DeliveryFaults;
+import io.kaiku.lab.bench.worker.Payload;
+import io.kaiku.lab.bench.worker.SequenceChecker;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;

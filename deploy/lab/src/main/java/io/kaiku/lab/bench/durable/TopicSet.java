@@ -1,6 +1,6 @@
 package io.kaiku.lab.bench.durable;
 
-import io.kaiku.lab.bench.bus.Payload;
+import io.kaiku.lab.bench.worker.Payload;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.IntStream;

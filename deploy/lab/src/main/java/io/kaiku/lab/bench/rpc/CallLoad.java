@@ -1,7 +1,7 @@
 package io.kaiku.lab.bench.rpc;
 
-import io.kaiku.lab.bench.bus.EventContent;
-import io.kaiku.lab.bench.bus.Payload;
+import io.kaiku.lab.bench.worker.EventContent;
+import io.kaiku.lab.bench.worker.Payload;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

@@ -2,8 +2,8 @@ package io.kaiku.lab.bench.rpc;
 
 import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.lab.bench.bus.CircuitCheck;
-import io.kaiku.lab.bench.bus.ObserverSwitch;
+import io.kaiku.lab.bench.worker.CircuitCheck;
+import io.kaiku.lab.bench.worker.ObserverSwitch;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.Request;

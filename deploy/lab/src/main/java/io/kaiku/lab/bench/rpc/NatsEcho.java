@@ -1,7 +1,7 @@
 package io.kaiku.lab.bench.rpc;
 
-import io.kaiku.lab.bench.bus.NatsConnections;
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.rival.NatsConnections;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import io.nats.client.Connection;
 import io.nats.client.Message;
 import java.io.IOException;

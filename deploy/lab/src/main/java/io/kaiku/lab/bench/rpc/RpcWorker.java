@@ -1,8 +1,8 @@
 package io.kaiku.lab.bench.rpc;
 
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.lab.bench.bus.ObserverSwitch;
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.rival.TlsCredentials;
+import io.kaiku.lab.bench.worker.ObserverSwitch;
 import io.kaiku.lab.bench.worker.WorkerLoop;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.kaiku.lab.bench.rpc;
 
-import io.kaiku.lab.bench.bus.PekkoMember;
-import io.kaiku.lab.bench.bus.TlsCredentials;
+import io.kaiku.lab.bench.rival.PekkoMember;
+import io.kaiku.lab.bench.rival.TlsCredentials;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.kaiku.lab.bench.soak;
 
 import io.kaiku.kernel.error.Causes;
-import io.kaiku.lab.bench.bus.CircuitCheck;
+import io.kaiku.lab.bench.worker.CircuitCheck;
 import io.kaiku.lab.faults.HistoryEntry;
 import io.kaiku.lab.faults.HistoryEntry.Kind;
 import io.kaiku.lab.faults.LabEvent;

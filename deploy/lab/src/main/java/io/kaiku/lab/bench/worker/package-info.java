@@ -1,4 +1,4 @@
-/** What the child processes of all benchmarks share. */
+/** What the workers of all benchmarks share: their loop, their events, and the checks of these. */
 @NullMarked
 package io.kaiku.lab.bench.worker;
 

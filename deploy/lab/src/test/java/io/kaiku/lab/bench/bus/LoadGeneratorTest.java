@@ -2,6 +2,8 @@ package io.kaiku.lab.bench.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kaiku.lab.bench.worker.EventContent;
+import io.kaiku.lab.bench.worker.Payload;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.concurrent.LinkedBlockingQueue;

@@ -3,7 +3,7 @@ package io.kaiku.lab.bench.durable;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kaiku.lab.bench.bus.Payload;
+import io.kaiku.lab.bench.worker.Payload;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

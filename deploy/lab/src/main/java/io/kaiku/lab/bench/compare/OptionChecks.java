@@ -1,17 +1,17 @@
-package io.kaiku.lab.bench;
+package io.kaiku.lab.bench.compare;
 
 import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 
 /** Validates the options of benchmarks. */
-final class OptionChecks {
-  static final int MAX_ROUNDS = 100;
+public final class OptionChecks {
+  public static final int MAX_ROUNDS = 100;
 
   private OptionChecks() {}
 
   /** Throws a usage error if a value is out of range. */
-  static void check(CommandSpec spec, String option, int value, int min, int max) {
+  public static void check(CommandSpec spec, String option, int value, int min, int max) {
     require(
         spec,
         value >= min && value <= max,
@@ -19,14 +19,14 @@ final class OptionChecks {
   }
 
   /** Throws a usage error for a value of {@code --jvm-option} that is no option. */
-  static void checkJvmOptions(CommandSpec spec, List<String> options) {
+  public static void checkJvmOptions(CommandSpec spec, List<String> options) {
     for (String option : options) {
       require(spec, option.startsWith("-"), "--jvm-option must start with a hyphen, not " + option);
     }
   }
 
   /** Throws a usage error unless the condition holds. */
-  static void require(CommandSpec spec, boolean condition, String message) {
+  public static void require(CommandSpec spec, boolean condition, String message) {
     if (!condition) {
       throw new ParameterException(spec.commandLine(), message);
     }

@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.durable;
+package io.kaiku.lab.bench.process;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;

@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.worker;
 
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
@@ -13,7 +13,7 @@ public final class Payload {
   public static final int MIN_BYTES = 2 * Long.BYTES;
 
   /** The sequence number of the events that test the path to the subscribers. Others start at 1. */
-  static final long PROBE = 0;
+  public static final long PROBE = 0;
 
   private static final VarHandle LONGS =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
@@ -31,15 +31,15 @@ public final class Payload {
   }
 
   /** Overwrites the start of an event's content. */
-  static void setHeader(byte[] payload, int stream, long sequence) {
+  public static void setHeader(byte[] payload, int stream, long sequence) {
     LONGS.set(payload, 0, (long) stream << SEQUENCE_BITS | sequence);
   }
 
-  static int stream(byte[] array, int offset) {
+  public static int stream(byte[] array, int offset) {
     return (int) ((long) LONGS.get(array, offset) >>> SEQUENCE_BITS);
   }
 
-  static void setSentNanos(byte[] payload, long nanos) {
+  public static void setSentNanos(byte[] payload, long nanos) {
     LONGS.set(payload, Long.BYTES, nanos);
   }
 
@@ -47,7 +47,7 @@ public final class Payload {
     return (long) LONGS.get(array, offset) & ((1L << SEQUENCE_BITS) - 1);
   }
 
-  static long sentNanos(byte[] array, int offset) {
+  public static long sentNanos(byte[] array, int offset) {
     return (long) LONGS.get(array, offset + Long.BYTES);
   }
 }

@@ -1,9 +1,11 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.rival;
 
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.harness.ChildProcess;
+import io.kaiku.lab.bench.process.ExternalTool;
+import io.kaiku.lab.bench.process.ToolCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,5 +1,6 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.rival;
 
+import io.kaiku.lab.bench.process.ExternalTool;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.rival;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;

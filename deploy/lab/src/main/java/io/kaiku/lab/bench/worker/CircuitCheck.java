@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.worker;
 
 import io.kaiku.kernel.addr.SiteAddress;
 import io.kaiku.streams.Peer;

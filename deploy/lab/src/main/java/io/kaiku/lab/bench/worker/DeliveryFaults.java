@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.JsonFields;

@@ -1,8 +1,7 @@
-package io.kaiku.lab.bench;
+package io.kaiku.lab.bench.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kaiku.lab.bench.bus.BusSystem;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -13,21 +12,21 @@ import javax.xml.xpath.XPathFactory;
 import javax.xml.xpath.XPathNodes;
 import org.junit.jupiter.api.Test;
 
-class BusClassPathTest {
+class WorkerClassPathTest {
   private static final Path ROOT = Path.of("../..");
 
   @Test
   void removesTheOptionalDependenciesOfTheLibraryAndNoOthers() throws Exception {
-    assertThat(dependencies("optional='true'")).isNotEmpty().allMatch(BusClassPath::isOptional);
+    assertThat(dependencies("optional='true'")).isNotEmpty().allMatch(WorkerClassPath::isOptional);
     assertThat(dependencies("not(optional='true') and not(scope='test')"))
         .isNotEmpty()
-        .noneMatch(BusClassPath::isOptional);
+        .noneMatch(WorkerClassPath::isOptional);
   }
 
   @Test
   void keepsOptionalLibrariesOnRequest() {
-    assertThat(BusClassPath.of(BusSystem.KAIKU, false)).doesNotContain("kamon-core");
-    assertThat(BusClassPath.of(BusSystem.KAIKU, true)).contains("kamon-core");
+    assertThat(WorkerClassPath.kaiku(false)).doesNotContain("kamon-core");
+    assertThat(WorkerClassPath.kaiku(true)).contains("kamon-core");
   }
 
   /** Returns the artifact IDs of the library modules' dependencies that match a predicate. */

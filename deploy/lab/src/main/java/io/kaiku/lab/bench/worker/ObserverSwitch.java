@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.worker;
 
 import com.typesafe.config.ConfigFactory;
 import io.kaiku.streams.Peer;

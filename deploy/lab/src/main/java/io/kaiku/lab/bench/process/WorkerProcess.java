@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench;
+package io.kaiku.lab.bench.process;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * A child process of a benchmark, which reads one command per line and responds with one line of
  * JSON. It is terminated on close and when this JVM exits.
  */
-final class WorkerProcess implements AutoCloseable {
+public final class WorkerProcess implements AutoCloseable {
   private static final JsonMapper JSON = new JsonMapper();
   private static final long READY_TIMEOUT_S = 60;
   private static final long RESPONSE_TIMEOUT_S = 900;
@@ -42,7 +42,7 @@ final class WorkerProcess implements AutoCloseable {
    * Starts a process with a command prefix, such as that of {@link CpuAffinity}, and waits until it
    * is ready.
    */
-  static WorkerProcess start(List<String> prefix, List<String> program) throws IOException {
+  public static WorkerProcess start(List<String> prefix, List<String> program) throws IOException {
 
     var command = new ArrayList<>(prefix);
     command.addAll(program);
@@ -56,23 +56,23 @@ final class WorkerProcess implements AutoCloseable {
   }
 
   /** Returns the command of a JVM with its default options, as an application would start it. */
-  static List<String> plainJava() {
+  public static List<String> plainJava() {
     return Jvm.command(List.of("-XX:+ExitOnOutOfMemoryError"));
   }
 
   /** Returns the first JSON line of the process, which signals that it is ready. */
-  JsonNode ready() {
+  public JsonNode ready() {
     return ready;
   }
 
   /** Sends a command and waits for the response. */
-  JsonNode execute(String line) {
+  public JsonNode execute(String line) {
     send(line);
     return receive();
   }
 
   /** Sends a command. */
-  void send(String line) {
+  public void send(String line) {
     try {
       child.send(line);
     } catch (IOException e) {
@@ -81,12 +81,12 @@ final class WorkerProcess implements AutoCloseable {
   }
 
   /** Waits for the next response. */
-  JsonNode receive() {
+  public JsonNode receive() {
     return next(RESPONSE_TIMEOUT_S);
   }
 
   /** Throws if the process has exited. */
-  void requireAlive() {
+  public void requireAlive() {
     if (!child.process().isAlive()) {
       while (true) {
         receive(); // throws the error that the process reported, or else at the end of its output
@@ -94,22 +94,22 @@ final class WorkerProcess implements AutoCloseable {
     }
   }
 
-  long pid() {
+  public long pid() {
     return child.process().pid();
   }
 
   /** Sends SIGTERM, for a process that does not exit when its stdin closes. */
-  void terminate() {
+  public void terminate() {
     child.process().destroy();
   }
 
   /** Sends SIGKILL, and waits until the process has exited. */
-  void kill() {
+  public void kill() {
     child.kill();
   }
 
   /** Returns the CPU time that the process has used so far, in seconds. */
-  double cpuSeconds() {
+  public double cpuSeconds() {
     return child.cpuSeconds();
   }
 

@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.worker;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;

@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench;
+package io.kaiku.lab.bench.process;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * A TCP proxy on loopback that delays all bytes, to emulate a WAN link. It shares the cores with
  * the systems that it measures, so it copies nothing. It runs until the process exits.
  */
-final class DelayProxy {
+public final class DelayProxy {
   private static final int BLOCK_BYTES = 256 << 10;
 
   /** A block with less room is left, so that no read is cut short. */
@@ -44,7 +44,7 @@ final class DelayProxy {
    * @param megabits the highest rate of each direction of a connection, or 0 for any
    * @param bytes counts the bytes of both directions
    */
-  record EmulatedLink(long delayNanos, int megabits, LongAdder bytes) {}
+  public record EmulatedLink(long delayNanos, int megabits, LongAdder bytes) {}
 
   /**
    * A chunk and the time at which to forward it.
@@ -58,12 +58,12 @@ final class DelayProxy {
    * Starts a proxy for a multiaddr, a URL or a bare port, and returns the same address with the
    * proxy's port.
    */
-  static String start(String address, long delayNanos) throws IOException {
+  public static String start(String address, long delayNanos) throws IOException {
     return start(address, new EmulatedLink(delayNanos, 0, new LongAdder()));
   }
 
   /** Starts a proxy that may also limit the rate, and counts the bytes. */
-  static String start(String address, EmulatedLink link) throws IOException {
+  public static String start(String address, EmulatedLink link) throws IOException {
     String port = address.replaceFirst("^.*(/tcp/|:)", "").replaceFirst("/.*", "");
     InetAddress loopback = InetAddress.getLoopbackAddress();
     var target = new InetSocketAddress(loopback, Integer.parseInt(port));

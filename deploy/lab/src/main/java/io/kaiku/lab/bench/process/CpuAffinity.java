@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench;
+package io.kaiku.lab.bench.process;
 
 import java.io.File;
 import java.io.IOException;
@@ -16,16 +16,16 @@ import java.util.stream.Stream;
  * @param allowed the cores that this process may use
  * @param reason why pinning is not possible, or empty if it is
  */
-record CpuAffinity(List<String> taskset, List<Integer> allowed, String reason) {
+public record CpuAffinity(List<String> taskset, List<Integer> allowed, String reason) {
   private static final Path STATUS = Path.of("/proc/self/status");
   private static final String ALLOWED = "Cpus_allowed_list:";
 
   /** Returns an instance that does not pin processes. */
-  static CpuAffinity unpinned(String reason) {
+  public static CpuAffinity unpinned(String reason) {
     return new CpuAffinity(List.of(), List.of(), reason);
   }
 
-  static CpuAffinity find() {
+  public static CpuAffinity find() {
     var program =
         Arrays.stream(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
             .map(directory -> Path.of(directory, "taskset"))
@@ -42,12 +42,12 @@ record CpuAffinity(List<String> taskset, List<Integer> allowed, String reason) {
     return new CpuAffinity(List.of(program.get().toString(), "-c"), allowed, "");
   }
 
-  boolean pinned() {
+  public boolean pinned() {
     return !taskset.isEmpty();
   }
 
   /** Returns the command prefix that pins the process with this index. */
-  List<String> prefix(int process) {
+  public List<String> prefix(int process) {
     return pinned()
         ? Stream.concat(taskset.stream(), Stream.of(allowed.get(process).toString())).toList()
         : List.of();

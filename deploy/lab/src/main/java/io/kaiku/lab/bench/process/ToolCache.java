@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.process;
 
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.kaiku.lab.bench.bus;
+package io.kaiku.lab.bench.rival;
 
 import io.nats.client.Connection;
 import io.nats.client.Nats;

@@ -1,13 +1,12 @@
-package io.kaiku.lab.bench;
+package io.kaiku.lab.bench.process;
 
-import io.kaiku.lab.bench.bus.FileTrees;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** Creates the directory for a benchmark's temporary files. */
-final class BenchDirectory {
+public final class BenchDirectory {
   /** A file system in memory, where writes to a mapped file never wait for a disk. */
   private static final Path SHARED_MEMORY = Path.of("/dev/shm");
 
@@ -16,7 +15,7 @@ final class BenchDirectory {
   private BenchDirectory() {}
 
   /** Returns a new directory, in memory if possible, which is deleted when this JVM exits. */
-  static Path create() throws IOException {
+  public static Path create() throws IOException {
     return createIn(
         Files.isWritable(SHARED_MEMORY)
             ? SHARED_MEMORY
@@ -24,7 +23,7 @@ final class BenchDirectory {
   }
 
   /** Returns a new directory in a given one, which is deleted when this JVM exits. */
-  static Path createIn(Path parent) throws IOException {
+  public static Path createIn(Path parent) throws IOException {
     Path directory = Files.createTempDirectory(parent.toAbsolutePath(), "kaiku-bench");
     // The hook also runs after an interrupt from the terminal.
     Runtime.getRuntime().addShutdownHook(new Thread(() -> delete(directory), "kaiku-bench-end"));
