@@ -1,5 +1,7 @@
 package io.kaiku.nats.core;
 
+import java.util.stream.Stream;
+
 /**
  * The syntax of NATS subjects: tokens between dots, where {@code *} and {@code >} are wildcards.
  */
@@ -66,5 +68,18 @@ public final class Subjects {
 
   public static String[] split(String subject) {
     return subject.split("\\.", -1);
+  }
+
+  /**
+   * Returns whether a subject or a pattern is an inbox, also with a prefix like {@code _INBOX_a}.
+   */
+  public static boolean isInbox(String subject) {
+    return subject.startsWith("_INBOX");
+  }
+
+  /** Returns whether a subject or a pattern belongs to JetStream or to the system account. */
+  public static boolean isReserved(String subject) {
+    return subject.startsWith("$")
+        && Stream.of("$JS.", "$KV.", "$O.", "$SYS.").anyMatch(subject::startsWith);
   }
 }

@@ -1,5 +1,6 @@
 package io.kaiku.nats.server;
 
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -112,7 +113,7 @@ final class ApiError extends RuntimeException {
   }
 
   ObjectNode toJson() {
-    ObjectNode response = Json.object();
+    ObjectNode response = JsonNodeFactory.instance.objectNode();
     response
         .putObject("error")
         .put("code", status)

@@ -1,7 +1,6 @@
 package io.kaiku.nats.server;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.EventRef;
 import io.kaiku.durable.core.rpc.EventVersion;
@@ -28,7 +27,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Writes and reads the keys of key-value buckets. The revision of a key is its row's offset. */
-final class BucketApi {
+record BucketApi(Context context, Topics topics, StreamApi streams) {
   private static final String EXPECTED_REVISION = "Nats-Expected-Last-Subject-Sequence";
 
   /** The headers that ask for more than a table does. It always rolls up a subject. */
@@ -41,25 +40,15 @@ final class BucketApi {
    */
   private static final long REPLACED = 1;
 
-  private final Gateway gateway;
-  private final StreamApi streams;
-  private final DurableModule module;
-
-  BucketApi(Gateway gateway, StreamApi streams) {
-    this.gateway = gateway;
-    this.streams = streams;
-    this.module = gateway.bus.peer().runtime().durableModule();
-  }
-
   /** Starts a write on the loop, or throws {@link ApiError}. The result is its revision. */
   CompletionStage<Long> write(
       Client client, StreamConfig bucket, Meta given, HeaderBlock headers, Bytes value) {
-    streams.require(client, new Permission(Right.PUBLISH, bucket.topic));
+    client.require(new Permission(Right.PUBLISH, bucket.topic));
     check(headers, bucket, value);
     boolean deletes = BucketMessage.deletes(headers);
     Meta meta = deletes ? given.header(TopicSpec.TOMBSTONE_HEADER, "true") : given;
     Bytes payload = deletes ? Bytes.EMPTY : value;
-    DurableTopic<Bytes> topic = gateway.topics.get(bucket.topic).durable();
+    DurableTopic<Bytes> topic = topics.get(bucket.topic).durable();
     String expected = headers.get(EXPECTED_REVISION);
     if (expected.isEmpty()) {
       return store(bucket, topic, meta, payload);
@@ -114,7 +103,7 @@ final class BucketApi {
               EventVersion version =
                   Objects.requireNonNull(
                       EventVersion.parse(stored.version().orElseThrow().toString()));
-              module.tables().onWritten(bucket.topic, meta.key(), version);
+              context.durable.tables().onWritten(bucket.topic, meta.key(), version);
               return find(bucket.topic, meta.key())
                   .thenApply(
                       row ->
@@ -131,15 +120,11 @@ final class BucketApi {
   }
 
   private CompletableFuture<Optional<TableRow>> find(String table, String key) {
-    return module
+    return context
+        .durable
         .tables()
         .get(table, key, false)
         .thenApply(found -> Optional.ofNullable(found.row()));
-  }
-
-  /** Returns the size of a table. It blocks. */
-  DurableMessage.TableExtent extentOf(String table) {
-    return Gateway.await(module.tables().get(table, "", false)).table();
   }
 
   /** Returns the message that a request names by its subject or its revision. It blocks. */
@@ -155,11 +140,11 @@ final class BucketApi {
     } else if (revision == 0) {
       return get(table, subject);
     }
-    DurableMessage.TableExtent extent = extentOf(table);
+    DurableMessage.TableExtent extent = streams.extentOf(table);
     if (extent.end() == null || revision > extent.end().offset()) {
       return Optional.empty();
     } else if (revision >= extent.firstOffset() && !bucket.entry.site().isReplicated()) {
-      return StoredMessages.find(streams.durable(table), revision, event -> true)
+      return Replays.find(streams.durable(table), revision, event -> true)
           .flatMap(event -> get(table, BucketConfig.subjectOf(table, event.key())))
           .filter(message -> message.offset() == revision);
     }
@@ -175,8 +160,8 @@ final class BucketApi {
   private Optional<Message<Bytes>> get(String table, String subject) {
     String key = keyIn(table, subject);
     return !key.isEmpty()
-        ? Gateway.await(find(table, key))
-            .filter(row -> module.lists().admitsAuthor(table, row.author()))
+        ? Context.await(find(table, key))
+            .filter(row -> context.durable.lists().admitsAuthor(table, row.author()))
             .map(row -> BucketMessage.of(table, key, row))
         : Optional.empty();
   }
@@ -187,7 +172,7 @@ final class BucketApi {
    */
   BucketRows rowsFor(StreamConfig bucket, ConsumerConfig config) {
     String table = bucket.topic;
-    EventRef end = extentOf(table).end();
+    EventRef end = streams.extentOf(table).end();
     long last = end == null ? 0 : end.offset();
     long first = config.firstOffset(last, 0);
     long firstMs = config.firstTimeMs();
@@ -217,7 +202,7 @@ final class BucketApi {
 
   /** Removes the marker of a deleted key, which is all that clients purge. It blocks. */
   ObjectNode purge(Client client, StreamConfig bucket, ObjectNode request) {
-    streams.require(client, new Permission(Right.PUBLISH, bucket.topic));
+    client.require(new Permission(Right.PUBLISH, bucket.topic));
     String key = keyIn(bucket.topic, request.path("filter").asText(""));
     ApiFields.PURGE.check(request.<ObjectNode>without("filter"));
     if (bucket.isSet("deny_purge")) {
@@ -232,7 +217,7 @@ final class BucketApi {
               .header(TopicSpec.TOMBSTONE_HEADER, BucketMessage.NO_MARKER)
               .header(TableRules.CONDITION_HEADER, TableRules.ABSENT);
       isPurged =
-          !Gateway.await(streams.durable(bucket.topic).publishInTurn(Bytes.EMPTY, meta))
+          !Context.await(streams.durable(bucket.topic).publishInTurn(Bytes.EMPTY, meta))
               .duplicate();
       if (!isPurged) {
         throw ApiError.unsupported("purging a key that has a value; delete it");
@@ -260,7 +245,7 @@ final class BucketApi {
             var message = BucketMessage.of(table, key, write);
             return Subjects.isLiteral(key)
                     && isWanted.test(message, write)
-                    && module.lists().admitsAuthor(table, write.author())
+                    && context.durable.lists().admitsAuthor(table, write.author())
                 ? message.detached(needsValues)
                 : null;
           }
@@ -270,6 +255,6 @@ final class BucketApi {
             return needsValues ? kept.value().size() : 0;
           }
         };
-    return TableScan.run(module.tables(), table, selection, Integer.MAX_VALUE);
+    return TableScan.run(context.durable.tables(), table, selection, Integer.MAX_VALUE);
   }
 }

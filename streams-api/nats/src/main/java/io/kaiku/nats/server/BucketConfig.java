@@ -5,9 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.durable.core.rpc.TopicSpec;
-import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.gossipsub.core.rpc.Batch;
-import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
@@ -34,24 +32,6 @@ final class BucketConfig {
   /** Returns whether a configuration is that of a bucket, and not only has such a name. */
   static boolean isBucket(String stream, JsonNode config) {
     return !tableOf(stream).isEmpty() && Json.positive(config, "max_msgs_per_subject") > 0;
-  }
-
-  /** Throws {@link ApiError} unless a table can do what a configuration asks for. */
-  static void check(String stream, ObjectNode config) {
-    ApiFields.BUCKET.check(config);
-    String subject = subjectOf(tableOf(stream), ">");
-    if (Json.positive(config, "max_msgs_per_subject") > 1) {
-      throw ApiError.unsupported("a bucket with a history of more than one value");
-    } else if (!StreamConfig.subjectsOf(config, "").equals(List.of(subject))) {
-      throw ApiError.unsupported("a bucket with other subjects than " + subject);
-    } else if (!StreamLimits.trimmingOf(config).equals(Trimming.NONE)) {
-      throw ApiError.unsupported("a bucket with max_msgs, or another retention than limits");
-    } else if (Json.positive(config, "max_bytes") > 0
-        && !config.path("discard").asText().equals("new")) {
-      throw ApiError.unsupported("a bucket that discards old values for its max_bytes");
-    } else if (Json.number(config, "max_age") < 0) {
-      throw ApiError.invalid("max_age must not be negative");
-    }
   }
 
   /** Returns a topic as a table with the expiry and the size limit of a configuration. */

@@ -1,13 +1,9 @@
 package io.kaiku.nats.server;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.bytes.MalformedException;
-import io.kaiku.kernel.error.Causes;
+import io.kaiku.kernel.access.Permission;
 import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.Command;
-import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.ProtocolParser;
 import io.kaiku.nats.core.Session;
 import io.kaiku.nats.transport.Link;
@@ -16,14 +12,14 @@ import io.netty.buffer.ByteBuf;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** One connected client. It ties the {@link Session} to its socket and to the bus. */
-final class Client implements Session.Host, Link.Listener {
+/** One connected client. It ties the {@link Session} to its socket, and controls the flow. */
+final class Client implements Link.Listener, ClientLimits.Member {
   /** The server version in {@code INFO}, from which clients infer the supported API requests. */
   private static final String PROTOCOL_VERSION = "2.10.0";
 
@@ -39,7 +35,9 @@ final class Client implements Session.Host, Link.Listener {
   private static final long MAX_BACKLOG_BYTES = 4 << 20;
 
   private static final int MESSAGE_OVERHEAD_BYTES = 256;
-  private static final long POLICY_POLL_MS = 100;
+
+  /** What a JetStream request adds to the backlog. This allows about 64 of them at a time. */
+  static final long REQUEST_WEIGHT = 64 << 10;
 
   /** The longest that a {@code PONG} waits for a subscription. */
   private static final long MAX_EFFECT_MS = 4_000;
@@ -47,14 +45,14 @@ final class Client implements Session.Host, Link.Listener {
   /** How long a publisher pauses after each read while one of its subscribers is behind. */
   private static final long YIELD_MS = 5;
 
-  final Gateway gateway;
+  final Context context;
 
   /** Identifies it among the clients of all gateways of this peer. */
   final String uniqueId;
 
   final Session session;
   final Link link;
-  final long connectedMs = Gateway.nowMs();
+  final long connectedMs = Context.nowMs();
 
   /** Its open pull requests, and the tokens in the patterns of its subscriptions. */
   int pulls;
@@ -64,9 +62,11 @@ final class Client implements Session.Host, Link.Listener {
   /** Completes when the gateway is a member of the queue groups that it has joined. */
   CompletableFuture<?> joined = CompletableFuture.completedFuture(true);
 
+  private final ClientLimits limits;
+  private final OpenRequests requests;
   private final long id;
   private final InputBudget.Share input;
-  private final Set<JetStreamConsumer> waitingConsumers = new HashSet<>();
+  private final Set<Runnable> waitingConsumers = new HashSet<>();
   private Access.Credentials credentials = Access.Credentials.NONE;
   private String service = "";
   private long outputBytes;
@@ -77,13 +77,21 @@ final class Client implements Session.Host, Link.Listener {
   private boolean isThrottled;
   private boolean shouldYield;
 
-  Client(Gateway gateway, Link link, long id) {
-    this.gateway = gateway;
+  Client(
+      Context context,
+      ClientLimits limits,
+      OpenRequests requests,
+      Link link,
+      long id,
+      Session.Host host) {
+    this.context = context;
+    this.limits = limits;
+    this.requests = requests;
     this.link = link;
     this.id = id;
-    this.uniqueId = gateway.id + "." + id;
-    this.input = InputBudget.SHARED.newShare(() -> gateway.execute(() -> drop(InputBudget.CAUSE)));
-    this.session = new Session(this, connectedMs);
+    this.uniqueId = context.id + "." + id;
+    this.input = InputBudget.SHARED.newShare(() -> context.execute(() -> drop(InputBudget.CAUSE)));
+    this.session = new Session(host, connectedMs);
   }
 
   /** Returns its service, which is empty in a network without certificates. */
@@ -91,20 +99,39 @@ final class Client implements Session.Host, Link.Listener {
     return service;
   }
 
+  boolean may(Permission wanted) {
+    return context.access.allows(service, wanted);
+  }
+
+  /** Returns why it lacks a permission, which is also logged, or null if it has it. */
+  @Nullable String denialOf(Permission wanted) {
+    return context.access.denial(service, wanted);
+  }
+
+  /** Throws {@link ApiError}, which names {@code first}, if it has none of the permissions. */
+  void require(Permission first, Permission... others) {
+    String denial =
+        others.length > 0 && Stream.of(others).anyMatch(this::may) ? null : denialOf(first);
+    if (denial != null) {
+      throw ApiError.denied(denial);
+    }
+  }
+
   Access.Credentials credentials() {
     return credentials;
   }
 
-  long outputBytes() {
+  @Override
+  public long outputBytes() {
     return outputBytes;
   }
 
   @Override
   public void onOpen() {
-    gateway.counters.count("client.connected");
+    context.counters.count("client.connected");
     ObjectNode info =
         Json.object()
-            .put("server_id", gateway.bus.id() + "-" + gateway.id)
+            .put("server_id", context.bus.id() + "-" + context.id)
             .put("server_name", "kaiku")
             .put("version", PROTOCOL_VERSION)
             .put("proto", 1)
@@ -115,70 +142,25 @@ final class Client implements Session.Host, Link.Listener {
             .put("max_payload", ProtocolParser.MAX_PAYLOAD_BYTES)
             .put("client_id", id)
             .put("client_ip", link.remoteHost())
-            .put("auth_required", gateway.access.needsCredentials())
+            .put("auth_required", context.access.needsCredentials())
             .put("tls_required", link.upgradesToTls());
     link.greet("INFO " + info + "\r\n");
-    if (gateway.clients.isOverfull()) {
-      gateway.report("client.refused", 1, () -> "refused " + this + ": too many are connected");
+    if (limits.isOverfull()) {
+      context.report("client.refused", 1, () -> "refused " + this + ": too many are connected");
       session.fail("maximum connections exceeded");
     }
   }
 
-  @Override
-  public void authenticate(String options) {
-    JsonNode given;
-    try {
-      given = Json.parse(Bytes.utf8(options));
-    } catch (ApiError e) {
-      session.fail("Parser Error");
-      return;
-    }
-    if (gateway.access.awaitsPolicy()) {
-      // The client would not repeat a subscription that was refused meanwhile.
-      if (!session.isClosed()) {
-        gateway.report(
-            "client.waiting", 1, () -> "clients wait, because no policy has arrived yet");
-        gateway.schedule(POLICY_POLL_MS, () -> authenticate(options));
-      }
-      return;
-    }
-    String token = given.path("auth_token").asText("");
-    var presented =
-        new Access.Credentials(
-            token.isEmpty() ? given.path("pass").asText("") : token, link.certificates());
-    var accepted =
-        new Session.Options(
-            given.path("verbose").asBoolean(false),
-            given.path("headers").asBoolean(false),
-            given.path("echo").asBoolean(true),
-            given.path("no_responders").asBoolean(false));
-    gateway.after(
-        Gateway.inBackground(() -> serviceOf(presented)),
-        (found, failure) -> {
-          if (failure instanceof MalformedException) {
-            reject(Causes.describe(failure));
-          } else if (failure != null) {
-            drop("its credentials cannot be checked: " + Causes.describe(failure));
-          } else {
-            credentials = presented;
-            service = found;
-            resume(() -> session.admit(accepted));
-          }
-        });
-  }
-
-  private String serviceOf(Access.Credentials presented) {
-    try {
-      return gateway.access.serviceOf(presented);
-    } catch (MalformedException e) {
-      throw new CompletionException(e);
-    }
+  void admit(Access.Credentials presented, String proven, Session.Options options) {
+    credentials = presented;
+    service = proven;
+    resume(() -> session.admit(options));
   }
 
   /** Closes the connection because of its credentials. Only the log has the reason. */
   void reject(@Nullable String reason) {
     if (!session.isClosed()) {
-      gateway.report("client.refused", 1, () -> "refused " + this + ": " + reason);
+      context.report("client.refused", 1, () -> "refused " + this + ": " + reason);
       session.fail("Authorization Violation");
     }
   }
@@ -186,12 +168,13 @@ final class Client implements Session.Host, Link.Listener {
   /** Closes the connection without an error, after which the client connects again. */
   void drop(String reason) {
     if (!session.isClosed()) {
-      gateway.report("client.dropped", 1, () -> "disconnected " + this + ": " + reason);
+      context.report("client.dropped", 1, () -> "disconnected " + this + ": " + reason);
       session.close();
     }
   }
 
-  void dropAsSlow() {
+  @Override
+  public void dropAsSlow() {
     drop("it reads too slowly, and " + link.unsentBytes() + " bytes of messages are lost");
   }
 
@@ -222,7 +205,7 @@ final class Client implements Session.Host, Link.Listener {
     if (shouldYield) {
       shouldYield = false;
       session.hold();
-      gateway.schedule(YIELD_MS, () -> resume(session::release));
+      context.schedule(YIELD_MS, () -> resume(session::release));
     }
     session.onInputPaused();
     link.setReading(session.wantsInput());
@@ -235,7 +218,7 @@ final class Client implements Session.Host, Link.Listener {
       step.run();
       onInputPaused();
     } catch (RuntimeException e) {
-      Gateway.LOG.error("closing the connection of {} after a fault", this, e);
+      Context.LOG.error("closing the connection of {} after a fault", this, e);
       session.close();
     }
   }
@@ -248,7 +231,7 @@ final class Client implements Session.Host, Link.Listener {
   /** Stops the input until a stage is done, and runs an action before the next command. */
   void holdUntil(CompletionStage<?> stage, Runnable action) {
     session.hold();
-    gateway.after(
+    context.after(
         stage,
         (value, failure) ->
             resume(
@@ -261,7 +244,7 @@ final class Client implements Session.Host, Link.Listener {
   /** Delays the next {@code PONG} until a stage is done. */
   void confirmAfter(CompletionStage<?> stage) {
     session.beginEffect();
-    gateway.after(
+    context.after(
         stage.toCompletableFuture().copy().orTimeout(MAX_EFFECT_MS, TimeUnit.MILLISECONDS),
         (value, failure) -> resume(session::endEffect));
   }
@@ -275,7 +258,7 @@ final class Client implements Session.Host, Link.Listener {
   <T> void track(
       CompletionStage<T> stage, long weight, BiConsumer<T, @Nullable Throwable> callback) {
     addBacklog(weight);
-    gateway.after(
+    context.after(
         stage,
         (value, failure) -> {
           callback.accept(value, failure);
@@ -285,17 +268,16 @@ final class Client implements Session.Host, Link.Listener {
 
   private void addBacklog(long bytes) {
     backlogBytes += bytes;
-    gateway.clients.addBacklog(bytes);
+    limits.addBacklog(bytes);
     updateThrottle();
   }
 
-  /** Stops or resumes the input according to the backlog. */
-  void updateThrottle() {
+  @Override
+  public void updateThrottle() {
     boolean wasThrottled = isThrottled;
-    isThrottled =
-        backlogBytes > MAX_BACKLOG_BYTES || (backlogBytes > 0 && gateway.clients.isBacklogFull());
-    if (isThrottled && gateway.clients.isBacklogFull()) {
-      gateway.clients.awaitBacklog(this);
+    isThrottled = backlogBytes > MAX_BACKLOG_BYTES || (backlogBytes > 0 && limits.isBacklogFull());
+    if (isThrottled && limits.isBacklogFull()) {
+      limits.awaitBacklog(this);
     }
     if (isThrottled && !wasThrottled) {
       session.hold();
@@ -306,15 +288,15 @@ final class Client implements Session.Host, Link.Listener {
 
   /** Sends a message, and returns false if the subscription or the connection takes no more. */
   boolean send(Session.Interest interest, ClientMessage message) {
-    if (!isSlow && (outputBytes > MAX_OUTPUT_BYTES || gateway.clients.isOutputExhausted())) {
+    if (!isSlow && (outputBytes > MAX_OUTPUT_BYTES || limits.isOutputExhausted())) {
       isSlow = true;
-      gateway.execute(this::dropAsSlow); // The caller may be iterating over its subscriptions.
+      context.execute(this::dropAsSlow); // The caller may be iterating over its subscriptions.
     }
     if (isSlow || !session.deliver(interest, message)) {
       return false;
     }
-    gateway.requests.open.onSent(message);
-    if (gateway.clients.isOutputScarce()) {
+    requests.onSent(message);
+    if (limits.isOutputScarce()) {
       link.flush();
     }
     countOutput();
@@ -323,7 +305,7 @@ final class Client implements Session.Host, Link.Listener {
 
   private void countOutput() {
     long unsent = session.isClosed() ? 0 : link.unsentBytes();
-    gateway.clients.addOutput(unsent - outputBytes);
+    limits.addOutput(unsent - outputBytes);
     outputBytes = unsent;
   }
 
@@ -332,21 +314,9 @@ final class Client implements Session.Host, Link.Listener {
     countOutput();
   }
 
-  /** Sends a message of the gateway to this client's subscriptions of its subject. */
-  void reply(ClientMessage message) {
-    gateway.subscribers.of(this, message.subject()).forEach(subscriber -> subscriber.send(message));
-  }
-
-  /** Reports that a request has reached no responder, if the client has asked for that. */
-  void replyNoResponders(String inbox) {
-    if (session.options().wantsNoResponders() && !inbox.isEmpty()) {
-      reply(ClientMessage.of(inbox, HeaderBlock.ofStatus("503")));
-    }
-  }
-
   /** Reports a message that the gateway has dropped. */
   void refuse(String subject, @Nullable String reason) {
-    gateway.report(
+    context.report(
         "message.refused",
         1,
         () -> "refused a message on " + subject + " from " + this + ": " + reason);
@@ -354,13 +324,13 @@ final class Client implements Session.Host, Link.Listener {
   }
 
   /** Wakes a consumer when the connection is no longer busy. */
-  void wakeWhenDrained(JetStreamConsumer consumer) {
+  void wakeWhenDrained(Runnable consumer) {
     waitingConsumers.add(consumer);
   }
 
   @Override
   public void onDrained() {
-    waitingConsumers.forEach(JetStreamConsumer::wake);
+    waitingConsumers.forEach(Runnable::run);
     waitingConsumers.clear();
     onBuffersChanged();
   }
@@ -370,40 +340,13 @@ final class Client implements Session.Host, Link.Listener {
     countOutput();
     input.set(session.isClosed() ? 0 : session.inputBytes() + link.undecodedBytes());
     if (!session.isClosed()) {
-      gateway.clients.dropLargestIfOverfull();
+      limits.dropLargestIfOverfull();
     }
   }
 
   @Override
   public void onClosed() {
     session.onInputEnded();
-  }
-
-  @Override
-  public ByteBuf output() {
-    return link.output();
-  }
-
-  @Override
-  public void publish(Command.Publish message) {
-    gateway.publications.publish(this, message);
-  }
-
-  @Override
-  public void subscribe(Session.Interest interest) {
-    gateway.subscribers.add(this, interest);
-  }
-
-  @Override
-  public void unsubscribe(Session.Interest interest) {
-    gateway.subscribers.remove(interest);
-  }
-
-  @Override
-  public void close() {
-    gateway.clients.remove(this);
-    onBuffersChanged();
-    link.close();
   }
 
   @Override

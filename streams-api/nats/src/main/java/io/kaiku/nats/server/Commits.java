@@ -10,13 +10,13 @@ import org.jspecify.annotations.Nullable;
 final class Commits {
   private static final long TIMEOUT_MS = 10_000;
 
-  private final Gateway gateway;
+  private final Context context;
   private final Supplier<CompletableFuture<Void>> commit;
   private boolean isRunning;
   private @Nullable CompletableFuture<Void> next;
 
-  Commits(Gateway gateway, Supplier<CompletableFuture<Void>> commit) {
-    this.gateway = gateway;
+  Commits(Context context, Supplier<CompletableFuture<Void>> commit) {
+    this.context = context;
     this.commit = commit;
   }
 
@@ -38,7 +38,7 @@ final class Commits {
   private CompletableFuture<Void> start() {
     CompletableFuture<Void> started = commit.get().orTimeout(TIMEOUT_MS, TimeUnit.MILLISECONDS);
     isRunning = true;
-    gateway.after(
+    context.after(
         started,
         (done, failure) -> {
           CompletableFuture<Void> waiting = next;

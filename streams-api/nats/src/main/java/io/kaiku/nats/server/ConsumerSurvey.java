@@ -27,8 +27,11 @@ final class ConsumerSurvey {
   private static final long MS_PER_STREAM = 5;
   private static final int MAX_RUNNING = 16;
 
-  private final Gateway gateway;
-  private final ConsumerApi api;
+  private final Context context;
+  private final ClientLimits clients;
+  private final StoredSubscriptions subscriptions;
+  private final Pushes pushes;
+  private final ConsumerDeletions deletions;
   private final Map<String, Watched> streams = new HashMap<>();
   private int running;
   private long revision = -1;
@@ -54,14 +57,22 @@ final class ConsumerSurvey {
   /** The configuration is null if this gateway cannot use the subscription. */
   private record Known(long tag, @Nullable ConsumerConfig config) {}
 
-  ConsumerSurvey(Gateway gateway, ConsumerApi api) {
-    this.gateway = gateway;
-    this.api = api;
+  ConsumerSurvey(
+      Context context,
+      ClientLimits clients,
+      StoredSubscriptions subscriptions,
+      Pushes pushes,
+      ConsumerDeletions deletions) {
+    this.context = context;
+    this.clients = clients;
+    this.subscriptions = subscriptions;
+    this.pushes = pushes;
+    this.deletions = deletions;
   }
 
   /** Takes note of a subscription that no known consumer pushes to. */
   void onUnclaimed(Client client, String pattern) {
-    long nowMs = Gateway.nowMs();
+    long nowMs = Context.nowMs();
     if (nowMs - client.connectedMs < RECONNECT_MS && !Subjects.hasWildcard(pattern)) {
       followTopics(nowMs);
       long pauseMs = Math.max(1_000, MS_PER_STREAM * streams.size());
@@ -71,7 +82,7 @@ final class ConsumerSurvey {
   }
 
   void readSoon(String topic) {
-    long nowMs = Gateway.nowMs();
+    long nowMs = Context.nowMs();
     followTopics(nowMs);
     Watched stream = streams.get(topic);
     if (stream != null) {
@@ -83,7 +94,7 @@ final class ConsumerSurvey {
   /** Reads a stream when a consumer of it may have expired. */
   void expect(String topic, ConsumerConfig config) {
     if (config.expiresMs() > 0) {
-      long dueMs = Gateway.nowMs() + config.expiresMs();
+      long dueMs = Context.nowMs() + config.expiresMs();
       Watched stream = streams.computeIfAbsent(topic, same -> new Watched(dueMs));
       stream.dueMs = Math.min(stream.dueMs, dueMs);
       stream.expires = true;
@@ -92,10 +103,10 @@ final class ConsumerSurvey {
   }
 
   private void wakeAt(long dueMs) {
-    if (dueMs < timerMs && dueMs < Gateway.nowMs() + 1_000) {
+    if (dueMs < timerMs && dueMs < Context.nowMs() + 1_000) {
       cancelTimer();
       timerMs = dueMs;
-      timer = gateway.timer(dueMs - Gateway.nowMs() + 1, this::tick);
+      timer = context.timer(dueMs - Context.nowMs() + 1, this::tick);
     }
   }
 
@@ -107,11 +118,11 @@ final class ConsumerSurvey {
   }
 
   private void followTopics(long nowMs) {
-    if (revision != gateway.topics.revision()) {
-      revision = gateway.topics.revision();
-      Set<String> topics = gateway.topics.names();
-      streams.keySet().retainAll(topics);
-      for (String topic : topics) {
+    if (revision != subscriptions.topics().revision()) {
+      revision = subscriptions.topics().revision();
+      Set<String> names = subscriptions.topics().names();
+      streams.keySet().retainAll(names);
+      for (String topic : names) {
         streams.computeIfAbsent(
             topic, same -> new Watched(nowMs + ThreadLocalRandom.current().nextLong(INTERVAL_MS)));
       }
@@ -119,14 +130,14 @@ final class ConsumerSurvey {
   }
 
   void tick() {
-    long nowMs = Gateway.nowMs();
+    long nowMs = Context.nowMs();
     cancelTimer();
     followTopics(nowMs);
     long nextMs = Long.MAX_VALUE;
     for (Map.Entry<String, Watched> entry : streams.entrySet()) {
       Watched stream = entry.getValue();
       long dueMs = Math.max(stream.dueMs, stream.startedMs + MIN_INTERVAL_MS);
-      if (stream.isRunning || (gateway.clients.isEmpty() && !stream.expires)) {
+      if (stream.isRunning || (!clients.hasClients() && !stream.expires)) {
         continue;
       }
       if (dueMs > nowMs) {
@@ -144,29 +155,28 @@ final class ConsumerSurvey {
     stream.expires = false;
     stream.startedMs = nowMs;
     stream.dueMs = nowMs + INTERVAL_MS;
-    gateway.after(
-        Gateway.inBackground(() -> survey(topic, stream.consumers)),
+    context.after(
+        Context.inBackground(() -> survey(topic, stream.consumers)),
         (waitMs, failure) -> {
           running--;
           stream.isRunning = false;
           stream.expires |= failure != null || waitMs < INTERVAL_MS;
           long pauseMs = failure != null ? INTERVAL_MS / 10 : waitMs;
-          stream.dueMs = Math.min(stream.dueMs, Gateway.nowMs() + pauseMs);
-          wakeAt(Gateway.nowMs() + MS_PER_STREAM);
+          stream.dueMs = Math.min(stream.dueMs, Context.nowMs() + pauseMs);
+          wakeAt(Context.nowMs() + MS_PER_STREAM);
         });
   }
 
   /** Returns the time after which the stream must be read again. It blocks. */
   private long survey(String topic, Map<String, Known> known) {
-    StreamConfig stream = gateway.topics.known(topic);
-    if (stream == null || !gateway.access.allowsItself(new Permission(Right.SUBSCRIBE, topic))) {
+    StreamConfig stream = subscriptions.topics().known(topic);
+    if (stream == null || !context.access.allowsItself(new Permission(Right.SUBSCRIBE, topic))) {
       return INTERVAL_MS;
     }
-    Map<String, SubscriptionState> states = api.statesOf(topic);
+    Map<String, SubscriptionState> states = subscriptions.statesOf(topic);
     for (String gone : known.keySet().stream().filter(name -> !states.containsKey(name)).toList()) {
       known.remove(gone);
-      gateway.execute(
-          () -> gateway.jetStream.consumers.pushes.remove(Consumers.Key.durable(topic, gone)));
+      context.execute(() -> pushes.remove(ConsumerKey.durable(topic, gone)));
     }
     long waitMs = INTERVAL_MS;
     for (SubscriptionState state : states.values()) {
@@ -175,7 +185,7 @@ final class ConsumerSurvey {
       known.put(state.name(), current);
       long expiresMs = current.config == null ? 0 : current.config.expiresMs();
       if (expiresMs > 0 && state.idleMs() >= expiresMs && state.members() == 0) {
-        api.expire(Consumers.Key.durable(topic, state.name()), state);
+        deletions.expire(ConsumerKey.durable(topic, state.name()), state);
       } else if (expiresMs > 0) {
         long leastMs = state.members() == 0 ? 0 : INTERVAL_MS / 10;
         waitMs =
@@ -187,13 +197,13 @@ final class ConsumerSurvey {
   }
 
   private Known read(StreamConfig stream, SubscriptionState state) {
-    var key = Consumers.Key.durable(stream.topic, state.name());
+    var key = ConsumerKey.durable(stream.topic, state.name());
     ConsumerConfig config =
-        state.tag() == 0 || !gateway.access.allowsItself(key.permission())
+        state.tag() == 0 || !context.access.allowsItself(key.permission())
             ? null
-            : api.configOf(key);
+            : subscriptions.configOf(key);
     if (config != null) {
-      gateway.execute(() -> gateway.jetStream.consumers.pushes.put(key, stream.name, config));
+      context.execute(() -> pushes.put(key, stream.name, config));
     }
     return new Known(config == null ? 0 : state.tag(), config);
   }

@@ -17,7 +17,6 @@ import java.util.function.Supplier;
  */
 record ConvertedEvent(
     ClientMessage message, HeaderBlock headers, String from, String noEcho, String reply) {
-
   static ConvertedEvent of(Message<Bytes> event) {
     return of(
         subjectOf(event), HeaderMapping.of(event), event.service(), event::from, event.value());
@@ -63,18 +62,6 @@ record ConvertedEvent(
   /** Returns whether a subscriber belongs to its publisher, which has asked for no echo. */
   boolean isEchoFor(Subscriber subscriber) {
     return noEcho.equals(subscriber.client.uniqueId)
-        && from.equals(subscriber.client.gateway.bus.id());
-  }
-
-  /** Sends it, and returns false if it would be an echo, or the subscriber takes no more. */
-  boolean sendTo(Subscriber subscriber) {
-    if (isEchoFor(subscriber)) {
-      return false;
-    } else if (reply.isEmpty()) {
-      return subscriber.sendEvent(message, headers);
-    }
-    String inbox = subscriber.client.gateway.requests.replySubjectOf(this, subscriber);
-    return subscriber.sendEvent(
-        new ClientMessage(message.subject(), inbox, message.headers(), message.payload()), headers);
+        && from.equals(subscriber.client.context.bus.id());
   }
 }

@@ -1,37 +1,17 @@
 package io.kaiku.nats.server;
 
-import io.kaiku.kernel.text.Printable;
-import io.kaiku.nats.core.TopicNames;
+import io.kaiku.nats.proto.Wire;
 import io.kaiku.nats.transport.Link;
-import io.kaiku.node.metrics.Counters;
-import io.kaiku.node.metrics.LogThrottle;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.internal.spi.ApiStages;
-import java.security.SecureRandom;
-import java.util.HexFormat;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
-import java.util.function.Supplier;
 import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/**
- * The parts of a running gateway, and the event loop that owns them. Its methods are thread-safe.
- */
+/** Creates the parts of a gateway, lowest first, and starts and stops them. Thread-safe. */
 public final class Gateway {
-  static final Logger LOG = LoggerFactory.getLogger("io.kaiku.nats");
-
   private static final long TICK_MS = 1_000;
 
   /** The wait for the first list of topics. It exceeds the timeout for an unresponsive keeper. */
@@ -42,42 +22,64 @@ public final class Gateway {
 
   private static final long DRAIN_POLL_MS = 20;
 
-  final EventBus bus;
-  final TopicNames names;
-  final Counters counters;
-
-  /** Distinguishes this gateway from others, and from its earlier runs. */
-  final String id = HexFormat.of().toHexDigits(new SecureRandom().nextInt());
-
-  final Access access;
-  final Clients clients = new Clients(this);
-  final UnheardEvents unheard = new UnheardEvents(this);
-  final Topics topics;
-  final Subscribers subscribers;
-  final Links links;
-  final RequestRouter requests;
-  final Publications publications;
-  final JetStream jetStream;
-
-  private final ScheduledExecutorService loop;
+  private final Context context;
+  private final Links links;
+  private final RequestRouter requests;
+  private final UnheardEvents unheard;
+  private final Topics topics;
+  private final JetStream jetStream;
+  private final Feeds feeds;
+  private final Publications publications;
+  private final Clients clients;
   private final Registration policyListener;
-  private final Map<String, LogThrottle> throttles = new ConcurrentHashMap<>();
+  private final ClientLimits limits = new ClientLimits();
+
+  /** Passes what arrives on the links to the parts that it concerns. */
+  private final class LinkListener implements Links.Listener {
+    @Override
+    public void onCalled(GatewayLink link) {
+      jetStream.copies.onCalled(link);
+    }
+
+    @Override
+    public void onClosed(GatewayLink link) {
+      jetStream.copies.onClosed(link);
+    }
+
+    @Override
+    public void onFrame(GatewayLink link, Wire.Frame frame) {
+      switch (frame.getKindCase()) {
+        case ADDED -> links.remote.add(link, frame.getAdded());
+        case REMOVED -> links.remote.remove(link, frame.getRemoved());
+        case REQUEST -> requests.onRemoteRequest(link, frame.getRequest());
+        case REPLY -> requests.onRemoteReply(link, frame.getReply());
+        case CHANGE -> jetStream.onChange(link, frame.getChange());
+        case PUSH ->
+            jetStream.copies.onFrame(
+                link, frame.getPush(), jetStream.consumers.pushes::subscribersOf);
+        default -> {}
+      }
+    }
+  }
 
   /** Starts a gateway that has no client yet. */
   public Gateway(EventBus bus, GatewayConfig config, ScheduledExecutorService loop) {
-    this.bus = bus;
-    this.loop = loop;
-    this.names = config.names();
-    this.counters = bus.peer().counters("nats");
-    this.access = new Access(bus, config);
-    this.topics = new Topics(this);
-    this.subscribers = new Subscribers(this);
-    this.links = new Links(this);
-    this.requests = new RequestRouter(this, config.services());
-    this.publications = new Publications(this);
-    this.jetStream = new JetStream(this);
-    this.policyListener = access.onPolicyChanged(() -> execute(this::onPolicyChanged));
-    schedule(TICK_MS, this::tick);
+    context = new Context(bus, config, loop);
+    var subscribers = new Subscribers(context);
+    links = new Links(context, new LinkListener());
+    requests = new RequestRouter(context, subscribers, links, config.services());
+    unheard = new UnheardEvents(context, this::isFed);
+    topics = new Topics(context, links, unheard);
+    jetStream = new JetStream(context, limits, subscribers, links, requests, topics);
+    feeds = new Feeds(context, subscribers, links, requests, topics, jetStream.consumers);
+    publications = new Publications(context, subscribers, requests, topics, jetStream, feeds);
+    clients = new Clients(context, limits, requests.open, feeds, publications);
+    policyListener = context.access.onPolicyChanged(() -> context.execute(this::onPolicyChanged));
+    context.schedule(TICK_MS, this::tick);
+  }
+
+  private boolean isFed(String topic) {
+    return feeds.isFed(topic);
   }
 
   /**
@@ -91,7 +93,7 @@ public final class Gateway {
             .toCompletableFuture()
             .orTimeout(GatewayLink.PATIENCE_MS, TimeUnit.MILLISECONDS);
     var unused =
-        await(
+        Context.await(
             CompletableFuture.allOf(linked, topics.listInBackground())
                 .completeOnTimeout(null, FIRST_LIST_MS, TimeUnit.MILLISECONDS)
                 .handle((done, reported) -> true));
@@ -112,110 +114,42 @@ public final class Gateway {
   }
 
   private void tick() {
-    schedule(TICK_MS, this::tick);
-    clients.tick(nowMs());
+    context.schedule(TICK_MS, this::tick);
+    clients.tick(Context.nowMs());
     publications.tick();
-    requests.open.tick(nowMs());
-    links.tick(nowMs());
+    requests.open.tick(Context.nowMs());
+    links.tick(Context.nowMs());
     jetStream.consumers.tick();
-    if (!clients.isEmpty()) {
-      topics.tick(nowMs());
+    if (limits.hasClients()) {
+      topics.tick(Context.nowMs());
     }
   }
 
   private void onPolicyChanged() {
-    subscribers.checkRights();
+    feeds.checkRights();
     clients.authenticateAgain();
   }
 
   /** Lets running work end, and closes all connections. It blocks for a few seconds at most. */
   public void close() {
     policyListener.close();
-    run(jetStream.consumers::stopDelivering);
-    long deadlineMs = nowMs() + DRAIN_MS;
-    while (nowMs() < deadlineMs
-        && call(() -> clients.hasBacklog() || jetStream.consumers.awaitAcknowledgements())) {
+    context.run(jetStream.running::stopDelivering);
+    long deadlineMs = Context.nowMs() + DRAIN_MS;
+    while (Context.nowMs() < deadlineMs
+        && context.call(() -> limits.hasBacklog() || jetStream.running.awaitAcknowledgements())) {
       var pause = new CompletableFuture<Boolean>();
-      var unused = await(pause.completeOnTimeout(true, DRAIN_POLL_MS, TimeUnit.MILLISECONDS));
+      var unused =
+          Context.await(pause.completeOnTimeout(true, DRAIN_POLL_MS, TimeUnit.MILLISECONDS));
     }
-    CompletableFuture<Void> stopped = call(jetStream.consumers::endAll);
-    run(clients::closeAll);
-    run(unheard::publishAll);
+    CompletableFuture<Void> stopped = context.call(jetStream.running::endAll);
+    context.run(clients::closeAll);
+    context.run(unheard::publishAll);
     var unused =
-        await(
+        Context.await(
             CompletableFuture.allOf(
                     stopped,
-                    call(subscribers::groupsSettled),
-                    call(links::close).toCompletableFuture())
+                    context.call(feeds::groupsSettled),
+                    context.call(links::close).toCompletableFuture())
                 .completeOnTimeout(null, DRAIN_MS, TimeUnit.MILLISECONDS));
-  }
-
-  static long nowMs() {
-    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
-  }
-
-  /** Runs a task on the loop, unless that has ended. */
-  void execute(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException stopped) {
-      LOG.trace("the gateway has stopped", stopped);
-    }
-  }
-
-  /** Runs a task on the loop after a delay. Its failure is logged. */
-  void schedule(long delayMs, Runnable task) {
-    var unused = timer(delayMs, task);
-  }
-
-  /** Schedules a task like {@link #schedule}, and returns its timer. */
-  ScheduledFuture<?> timer(long delayMs, Runnable task) {
-    return loop.schedule(() -> execute(task), delayMs, TimeUnit.MILLISECONDS);
-  }
-
-  /** Passes the value of a stage, or else the cause of its failure, to a callback on the loop. */
-  <T> void after(CompletionStage<T> stage, BiConsumer<T, @Nullable Throwable> callback) {
-    var unused =
-        stage.whenComplete(
-            (value, failure) ->
-                execute(
-                    () ->
-                        callback.accept(value, failure == null ? null : ApiStages.cause(failure))));
-  }
-
-  /** Computes a value on the loop, and waits for it. The loop itself must not call this. */
-  <T> T call(Supplier<T> task) {
-    return await(CompletableFuture.supplyAsync(task, loop));
-  }
-
-  /** Runs a task on the loop, and waits for it. The loop itself must not call this. */
-  void run(Runnable task) {
-    var unused = await(CompletableFuture.runAsync(task, loop));
-  }
-
-  /** Runs a task that may block on a virtual thread. */
-  static <T> CompletableFuture<T> inBackground(Supplier<T> task) {
-    return CompletableFuture.supplyAsync(task, Thread.ofVirtual().name("kaiku-nats")::start);
-  }
-
-  /** Waits for a stage, and throws the cause of its failure. The loop must not call this. */
-  static <T> T await(CompletionStage<T> stage) {
-    try {
-      return stage.toCompletableFuture().join();
-    } catch (CompletionException e) {
-      throw e.getCause() instanceof RuntimeException cause ? cause : e;
-    }
-  }
-
-  /** Counts an event, and logs its description at most once a minute. */
-  void report(String event, long times, Supplier<String> description) {
-    counters.count(event, times);
-    long count = throttles.computeIfAbsent(event, same -> new LogThrottle()).record(times, nowMs());
-    if (count > 0) {
-      LOG.warn(
-          "{}{}",
-          Printable.replaceControls(description.get(), '?'),
-          count > 1 ? " (" + count + " times since the last warning)" : "");
-    }
   }
 }

@@ -49,13 +49,13 @@ final class GatewayLink {
   /** Completes when it has ended. */
   final CompletableFuture<Boolean> closed = new CompletableFuture<>();
 
-  private final Gateway gateway;
+  private final Context context;
   private final BiConsumer<GatewayLink, Wire.Frame> receiver;
   private final BlockingQueue<Wire.Frame> unsent = new LinkedBlockingQueue<>();
   private final AtomicLong unsentBytes = new AtomicLong();
   private final Deque<Ping> pings = new ArrayDeque<>();
   private @Nullable CompletableFuture<Boolean> nextPong;
-  private long heardMs = Gateway.nowMs();
+  private long heardMs = Context.nowMs();
 
   /** Completes when the frames so far have taken effect. */
   private CompletableFuture<?> applied = CompletableFuture.completedFuture(true);
@@ -77,8 +77,8 @@ final class GatewayLink {
     void send(Bytes message) throws CallFailure;
   }
 
-  GatewayLink(Gateway gateway, PeerId peer, BiConsumer<GatewayLink, Wire.Frame> receiver) {
-    this.gateway = gateway;
+  GatewayLink(Context context, PeerId peer, BiConsumer<GatewayLink, Wire.Frame> receiver) {
+    this.context = context;
     this.peer = peer;
     this.peerName = peer.toString();
     this.receiver = receiver;
@@ -98,12 +98,12 @@ final class GatewayLink {
     try {
       for (Bytes next = input.receive(); next != null; next = input.receive()) {
         List<Wire.Frame> frames = LinkFrames.decode(next);
-        gateway.run(() -> frames.forEach(this::onFrame));
+        context.run(() -> frames.forEach(this::onFrame));
       }
     } catch (MalformedException e) {
       fail(Causes.describe(e));
     } catch (CallFailure | RejectedExecutionException e) {
-      Gateway.LOG.debug("the link to {} has ended", peer, e);
+      Context.LOG.debug("the link to {} has ended", peer, e);
     } finally {
       close();
     }
@@ -117,20 +117,20 @@ final class GatewayLink {
         unsentBytes.addAndGet(-message.size());
       }
     } catch (CallFailure | InterruptedException e) {
-      Gateway.LOG.debug("the link to {} has ended", peer, e);
+      Context.LOG.debug("the link to {} has ended", peer, e);
     } finally {
       close();
     }
   }
 
   private void onFrame(Wire.Frame frame) {
-    heardMs = Gateway.nowMs();
+    heardMs = Context.nowMs();
     if (closed.isDone()) {
       return;
     } else if (frame.hasPing() && ++unanswered > MAX_PINGS) {
       fail("it sends too many pings");
     } else if (frame.hasPing()) {
-      gateway.after(
+      context.after(
           applied,
           (done, failure) -> {
             unanswered--;
@@ -147,7 +147,7 @@ final class GatewayLink {
   void awaitEffect(CompletionStage<?> effect) {
     CompletableFuture<Boolean> done = effect.handle((value, failure) -> true).toCompletableFuture();
     applied = CompletableFuture.allOf(applied, done);
-    gateway.after(done, (value, failure) -> effects--);
+    context.after(done, (value, failure) -> effects--);
     if (++effects > MAX_EFFECTS) {
       fail("it announces changes faster than the keepers report them");
     }
@@ -168,7 +168,7 @@ final class GatewayLink {
 
   /** Returns whether the other gateway has left a ping without a response. */
   boolean isSilent() {
-    return !pings.isEmpty() && Gateway.nowMs() - pings.getFirst().sentMs >= PATIENCE_MS;
+    return !pings.isEmpty() && Context.nowMs() - pings.getFirst().sentMs >= PATIENCE_MS;
   }
 
   /**
@@ -182,10 +182,10 @@ final class GatewayLink {
           new CompletableFuture<Boolean>()
               .completeOnTimeout(false, PATIENCE_MS, TimeUnit.MILLISECONDS);
       nextPong = pong;
-      gateway.execute(
+      context.execute(
           () -> {
             nextPong = null;
-            pings.add(new Ping(Gateway.nowMs(), pong));
+            pings.add(new Ping(Context.nowMs(), pong));
             send(Wire.Frame.newBuilder().setPing(true));
           });
       return pong;
@@ -209,7 +209,7 @@ final class GatewayLink {
   /** Ends it, and reports why. Thread-safe. */
   void fail(@Nullable String cause) {
     if (closed.complete(true)) {
-      gateway.report(
+      context.report(
           "link.failed", 1, () -> "ended the link to the gateway " + peer + ": " + cause);
     }
   }

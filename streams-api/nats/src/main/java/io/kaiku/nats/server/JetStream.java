@@ -1,44 +1,64 @@
 package io.kaiku.nats.server;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kaiku.kernel.access.Permission;
+import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.nats.core.AckSubject;
 import io.kaiku.nats.core.ClientMessage;
 import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.Subjects;
+import io.kaiku.nats.proto.Wire;
 import java.util.List;
 import java.util.Locale;
-import java.util.stream.Stream;
 
 /** Dispatches the messages on JetStream's subjects. Requests of the API run on virtual threads. */
 final class JetStream {
   private static final String API = "$JS.API.";
   private static final String NEXT = API + "CONSUMER.MSG.NEXT.";
 
-  /** What a request adds to a client's backlog. This limits it to about 64 requests at a time. */
-  static final long REQUEST_WEIGHT = 64 << 10;
-
   final Consumers consumers;
-  final StreamChanges changes;
+  final RunningConsumers running;
+  final PushCopies copies;
   final BucketApi buckets;
 
+  private final Context context;
+  private final Subscribers subscribers;
   private final StreamApi streamApi;
+  private final StreamChanges changes;
   private final StoredMessages messages;
   private final ConsumerApi consumerApi;
 
-  JetStream(Gateway gateway) {
-    this.streamApi = new StreamApi(gateway);
-    this.changes = new StreamChanges(gateway, streamApi);
-    this.buckets = new BucketApi(gateway, streamApi);
+  JetStream(
+      Context context,
+      ClientLimits clients,
+      Subscribers subscribers,
+      Links links,
+      RequestRouter requests,
+      Topics topics) {
+    this.context = context;
+    this.subscribers = subscribers;
+    this.running = new RunningConsumers(context, topics);
+    this.streamApi = new StreamApi(context, topics, running);
+    this.buckets = new BucketApi(context, topics, streamApi);
     this.messages = new StoredMessages(streamApi, buckets);
-    this.consumerApi = new ConsumerApi(gateway, streamApi);
-    this.consumers = new Consumers(gateway, consumerApi);
+    this.copies = new PushCopies(context, links, requests, topics, running);
+    this.consumers = new Consumers(context, clients, subscribers, streamApi, copies);
+    this.consumerApi = new ConsumerApi(context, subscribers, links, buckets, consumers);
+    this.changes = new StreamChanges(context, topics, streamApi, buckets, consumers.deletions);
   }
 
-  /** Returns whether a subject or a pattern belongs to JetStream or to the system account. */
-  static boolean owns(String subject) {
-    return subject.startsWith("$")
-        && Stream.of("$JS.", "$KV.", "$O.", "$SYS.").anyMatch(subject::startsWith);
+  /** Reads a stream or a subscription that a client of another gateway has changed. */
+  void onChange(GatewayLink link, Wire.Change change) {
+    var key = ConsumerKey.durable(change.getTopic(), change.getSubscription());
+    boolean isManager =
+        context.access.allowsGateway(link.peer, new Permission(Right.MANAGE, key.topic()));
+    if (key.name().isEmpty() && isManager) {
+      link.awaitEffect(streamApi.topics().refreshAnew());
+    } else if (!key.name().isEmpty()
+        && (isManager || context.access.allowsGateway(link.peer, key.permission()))) {
+      link.awaitEffect(consumers.onChangedElsewhere(key));
+    }
   }
 
   void onMessage(Client client, Command.Publish message) {
@@ -54,15 +74,16 @@ final class JetStream {
       consumers.onPull(client, tokens[5], tokens[6], message);
     } else if (subject.startsWith(API + "DIRECT.GET.")) {
       client.track(
-          Gateway.inBackground(() -> messages.getDirectly(client, tokens, message)),
-          REQUEST_WEIGHT,
-          (response, failure) -> client.reply(response));
+          Context.inBackground(() -> messages.getDirectly(client, tokens, message)),
+          Client.REQUEST_WEIGHT,
+          (response, failure) -> subscribers.reply(client, response));
     } else {
       client.track(
-          Gateway.inBackground(() -> respond(client, subject, message.payload())),
-          REQUEST_WEIGHT,
+          Context.inBackground(() -> respond(client, subject, message.payload())),
+          Client.REQUEST_WEIGHT,
           (response, failure) ->
-              client.reply(
+              subscribers.reply(
+                  client,
                   ClientMessage.of(
                       message.reply(),
                       Json.encode(failure == null ? response : ApiError.of(failure).toJson()))));

@@ -34,20 +34,21 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   /** The messages after which other clients get a turn on the loop. */
   private static final int MAX_TURN = 1_024;
 
-  final Gateway gateway;
-  final Consumers.Key key;
+  final Context context;
+  final Host host;
+  final ConsumerKey key;
   final String stream;
   final PullQueue<Receiver> pulls = new PullQueue<>(this);
 
   /** Completes when it has ended, and the bus has released what it used. */
   final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
 
-  final long createdMs = Gateway.nowMs();
+  final long createdMs = Context.nowMs();
 
   ConsumerConfig config;
 
   /** When it last had a pull. */
-  long usedMs = Gateway.nowMs();
+  long usedMs = Context.nowMs();
 
   /**
    * Is added to the timestamp in the reply subjects of events without an offset, which were stored
@@ -56,7 +57,9 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
    */
   private final long salt = ThreadLocalRandom.current().nextInt(1_000_000);
 
+  private final Topics topics;
   private final FlowWindow flow;
+  private final Runnable waker = this::wake;
 
   /** The subscribers of a push consumer. */
   private final Set<Subscriber> bound = new HashSet<>();
@@ -79,6 +82,20 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
 
   /** The subscription on which a client waits for the messages of a pull. */
   record Receiver(Subscriber subscriber, String inbox) {}
+
+  /** What a consumer needs from the gateway that runs it. */
+  interface Host {
+    boolean mayDeliver(JetStreamConsumer consumer);
+
+    void onPushed(ConsumerKey key, ClientMessage message);
+
+    /** Reports that a push consumer has lost the subscriber that controls its flow. */
+    void onUnbound(ConsumerKey key);
+
+    void onReconfigured(JetStreamConsumer consumer);
+
+    void onEnded(JetStreamConsumer consumer);
+  }
 
   /**
    * What a consumer has done at this gateway.
@@ -115,8 +132,16 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     }
   }
 
-  JetStreamConsumer(Gateway gateway, Consumers.Key key, String stream, ConsumerConfig config) {
-    this.gateway = gateway;
+  JetStreamConsumer(
+      Context context,
+      Topics topics,
+      Host host,
+      ConsumerKey key,
+      String stream,
+      ConsumerConfig config) {
+    this.context = context;
+    this.topics = topics;
+    this.host = host;
     this.key = key;
     this.stream = stream;
     this.config = config;
@@ -167,12 +192,12 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   }
 
   final long purged() {
-    StreamConfig known = gateway.topics.known(key.topic());
+    StreamConfig known = topics.known(key.topic());
     return known == null ? 0 : known.purged();
   }
 
   final Trimming trimming() {
-    StreamConfig known = gateway.topics.known(key.topic());
+    StreamConfig known = topics.known(key.topic());
     return known == null ? Trimming.NONE : known.trimming();
   }
 
@@ -197,9 +222,12 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     expectedUntilMs = untilMs;
   }
 
-  final void pull(Client client, String inbox, PullQueue.Limits limits) {
-    usedMs = Gateway.nowMs();
-    List<Subscriber> subscribers = gateway.subscribers.of(client, inbox);
+  /**
+   * Queues a pull for the subscriptions of its inbox, and returns the status of a refusal, or null.
+   */
+  final @Nullable String pull(
+      Client client, String inbox, List<Subscriber> subscribers, PullQueue.Limits limits) {
+    usedMs = Context.nowMs();
     if (config.refusalOf(limits, pulls.size()) != null) {
       pulls.advance(PullQueue.Supply.EXPECTED, usedMs); // Some may have gone.
     }
@@ -207,13 +235,12 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
         client.pulls >= MAX_CLIENT_PULLS
             ? PullQueue.TOO_MANY
             : config.refusalOf(limits, pulls.size());
-    if (refusal != null) {
-      client.reply(ClientMessage.of(inbox, HeaderBlock.ofStatus(refusal)));
-    } else if (!subscribers.isEmpty()) {
+    if (refusal == null && !subscribers.isEmpty()) {
       client.pulls++;
       pulls.add(new Receiver(subscribers.getFirst(), inbox), limits, usedMs);
     }
     wake();
+    return refusal;
   }
 
   /** Pushes to the members of its group, or else to all of some subscribers. */
@@ -223,7 +250,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
           (subscriber.isQueued() || bound.stream().allMatch(one -> one.isLeaving))
               && pulls.size() < PullQueue.MAX_WAITING;
       if (config.isPush() && hasRoom && bound.add(subscriber)) {
-        usedMs = Gateway.nowMs();
+        usedMs = Context.nowMs();
         subscriber.client.pulls++;
         flow.reset();
         pulls.add(
@@ -259,13 +286,13 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   final void wake() {
     if (!isAwake) {
       isAwake = true;
-      gateway.execute(this::run);
+      context.execute(this::run);
     }
   }
 
   private void run() {
     isAwake = false;
-    long nowMs = Gateway.nowMs();
+    long nowMs = Context.nowMs();
     if (hasEnded) {
       return;
     }
@@ -290,18 +317,13 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
     if (!hasEnded && (timer == null || timerMs <= nowMs || dueMs < timerMs)) {
       cancelTimer();
       timerMs = dueMs;
-      timer = gateway.timer(dueMs - nowMs + 1, this::wake);
+      timer = context.timer(dueMs - nowMs + 1, this::wake);
     }
   }
 
   private boolean deliverNext(long nowMs) {
     Message<Bytes> event =
-        pulls.size() > 0
-                && !flow.isStalled()
-                && gateway.jetStream.consumers.mayDeliver()
-                && !(config.isPush() && gateway.jetStream.consumers.copies.isBusy(key))
-            ? peek()
-            : null;
+        pulls.size() > 0 && !flow.isStalled() && host.mayDeliver(this) ? peek() : null;
     if (event == null) {
       return false;
     }
@@ -329,7 +351,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
       send(receiver, message);
       copy = null;
       if (config.isPush()) {
-        gateway.jetStream.consumers.copies.onDelivered(key, message);
+        host.onPushed(key, message);
       }
       pulls.onDelivered(size, nowMs);
       if (config.hasFlowControl() && config.isPush()) {
@@ -341,6 +363,10 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
 
   static long timeNanosOf(Message<?> event) {
     return TimeUnit.MILLISECONDS.toNanos(event.publishedAt().orElse(Instant.EPOCH).toEpochMilli());
+  }
+
+  static String bodyOf(Bytes acknowledgement) {
+    return acknowledgement.slice(0, Math.min(acknowledgement.size(), 1_024)).utf8().strip();
   }
 
   /**
@@ -371,7 +397,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
       hasEnded = true;
       cancelTimer();
       pulls.endAll(status);
-      gateway.jetStream.consumers.onEnded(this);
+      host.onEnded(this);
       var unused = onEnd().whenComplete((done, failure) -> stopped.complete(true));
     }
   }
@@ -388,15 +414,14 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   }
 
   private boolean isGone(Subscriber subscriber) {
-    return subscriber.isLeaving
-        || !gateway.access.allows(subscriber.client.service(), key.permission());
+    return subscriber.isLeaving || !subscriber.client.may(key.permission());
   }
 
   @Override
   public boolean isReady(Receiver receiver) {
     Client client = receiver.subscriber.client;
     if (client.link.isBusy()) {
-      client.wakeWhenDrained(this);
+      client.wakeWhenDrained(waker);
     }
     return !client.link.isBusy();
   }
@@ -422,7 +447,7 @@ abstract class JetStreamConsumer implements PullQueue.Receivers<JetStreamConsume
   public final void onRemoved(Receiver receiver) {
     receiver.subscriber.client.pulls--;
     if (bound.remove(receiver.subscriber) && !copies.isEmpty()) {
-      gateway.execute(() -> gateway.jetStream.consumers.pushes.bind(key));
+      host.onUnbound(key);
     }
   }
 }

@@ -32,7 +32,8 @@ final class Links {
 
   final RemoteSubscribers remote;
 
-  private final Gateway gateway;
+  private final Context context;
+  private final Listener listener;
   private final Services services;
   private final GatewayCalls calls;
   private final Map<String, GatewayLink> all = new HashMap<>();
@@ -50,25 +51,36 @@ final class Links {
   private Services.@Nullable Served served;
   private boolean isClosed;
 
-  Links(Gateway gateway) {
-    this.gateway = gateway;
-    this.services = gateway.bus.peer().runtime().services();
+  /** Is notified on the loop. */
+  interface Listener {
+    /** Reports a new link that this gateway has opened. */
+    void onCalled(GatewayLink link);
+
+    void onFrame(GatewayLink link, Wire.Frame frame);
+
+    void onClosed(GatewayLink link);
+  }
+
+  Links(Context context, Listener listener) {
+    this.context = context;
+    this.listener = listener;
+    this.services = context.bus.peer().runtime().services();
     this.calls = new GatewayCalls(services, LinkFrames.MAX_BYTES);
-    this.remote = new RemoteSubscribers(gateway, services, calls);
-    this.isClosed = gateway.bus.peer().runtime().isDevice();
+    this.remote = new RemoteSubscribers(context, services, calls);
+    this.isClosed = context.bus.peer().runtime().isDevice();
   }
 
   /** Offers this gateway, and links the others. Any thread but the loop may call it. */
   CompletionStage<?> start() {
-    return gateway.call(
+    return context.call(
         () -> {
-          tick(Gateway.nowMs());
+          tick(Context.nowMs());
           return isClosed ? CompletableFuture.completedFuture(null) : discover();
         });
   }
 
   private CompletionStage<Void> discover() {
-    return calls.lookUp().thenComposeAsync(answered -> connect(), gateway::execute);
+    return calls.lookUp().thenComposeAsync(answered -> connect(), context::execute);
   }
 
   void tick(long nowMs) {
@@ -77,7 +89,7 @@ final class Links {
           calls.serve(
               this::accept,
               () ->
-                  CompletableFuture.supplyAsync(this::close, gateway::execute)
+                  CompletableFuture.supplyAsync(this::close, context::execute)
                       .thenCompose(Function.identity()));
     }
     all.values().forEach(link -> link.tick(nowMs));
@@ -104,12 +116,12 @@ final class Links {
   }
 
   private GatewayLink call(ServiceOffer offer) {
-    var link = new GatewayLink(gateway, offer.peer(), this::onFrame);
+    var link = new GatewayLink(context, offer.peer(), listener::onFrame);
     ClientCall call = calls.newCall(offer.peer());
     called.put(offer.peer(), link);
     remote.open(link, offer.dataCentre());
     add(link);
-    gateway.jetStream.consumers.copies.onCalled(link);
+    listener.onCalled(link);
     var unused = link.closed.thenRun(call::cancel);
     Thread.ofVirtual()
         .name("kaiku-nats-link")
@@ -119,8 +131,8 @@ final class Links {
                 call.start();
                 link.run(call::receive, call::send);
               } catch (CallFailure e) {
-                gateway.counters.count("link.unreachable");
-                Gateway.LOG.debug("cannot link the gateway {}", offer.peer(), e);
+                context.counters.count("link.unreachable");
+                Context.LOG.debug("cannot link the gateway {}", offer.peer(), e);
               } finally {
                 link.close();
               }
@@ -130,8 +142,8 @@ final class Links {
 
   /** Runs on the thread of the call. */
   private void accept(ServerCall call) {
-    var link = new GatewayLink(gateway, call.caller(), this::onFrame);
-    gateway.run(
+    var link = new GatewayLink(context, call.caller(), listener::onFrame);
+    context.run(
         () -> {
           if (isClosed || all.size() >= MAX_LINKS) {
             link.close();
@@ -153,49 +165,25 @@ final class Links {
 
   private void add(GatewayLink link) {
     all.put(link.id, link);
-    gateway.after(
+    context.after(
         link.closed,
         (done, failure) -> {
           all.remove(link.id);
           called.remove(link.peer, link);
           callers.remove(link);
           remote.close(link);
-          gateway.jetStream.consumers.copies.onClosed(link);
+          listener.onClosed(link);
           link.endPings();
         });
   }
 
   /** Only a peer that may call anything learns of the subscriptions. */
   private void updateCaller(GatewayLink link) {
-    boolean mayCall = gateway.access.allowsGateway(link.peer, new Permission(Right.CALL, ""));
+    boolean mayCall = context.access.allowsGateway(link.peer, new Permission(Right.CALL, ""));
     if (mayCall && callers.add(link)) {
       interests.keySet().forEach(interest -> link.send(Wire.Frame.newBuilder().setAdded(interest)));
     } else if (!mayCall && callers.contains(link)) {
       link.close();
-    }
-  }
-
-  private void onFrame(GatewayLink link, Wire.Frame frame) {
-    switch (frame.getKindCase()) {
-      case ADDED -> remote.add(link, frame.getAdded());
-      case REMOVED -> remote.remove(link, frame.getRemoved());
-      case REQUEST -> gateway.requests.onRemoteRequest(link, frame.getRequest());
-      case REPLY -> gateway.requests.onRemoteReply(link, frame.getReply());
-      case CHANGE -> onChange(link, frame.getChange());
-      case PUSH -> gateway.jetStream.consumers.copies.onFrame(link, frame.getPush());
-      default -> {}
-    }
-  }
-
-  private void onChange(GatewayLink link, Wire.Change change) {
-    var key = Consumers.Key.durable(change.getTopic(), change.getSubscription());
-    boolean isManager =
-        gateway.access.allowsGateway(link.peer, new Permission(Right.MANAGE, key.topic()));
-    if (key.name().isEmpty() && isManager) {
-      link.awaitEffect(gateway.topics.refreshAnew());
-    } else if (!key.name().isEmpty()
-        && (isManager || gateway.access.allowsGateway(link.peer, key.permission()))) {
-      link.awaitEffect(gateway.jetStream.consumers.onChangedElsewhere(key));
     }
   }
 
@@ -233,8 +221,8 @@ final class Links {
         Wire.Frame.newBuilder()
             .setChange(Wire.Change.newBuilder().setTopic(topic).setSubscription(subscription));
     var unused =
-        Gateway.await(
-            gateway.call(
+        Context.await(
+            context.call(
                 () -> {
                   link(false);
                   Map<PeerId, GatewayLink> oneEach = new HashMap<>(called);

@@ -6,6 +6,7 @@ import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.internal.spi.ObservedRequest;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SequencedMap;
@@ -19,19 +20,22 @@ final class OpenRequests {
   /** Beyond this many, the oldest counts as unanswered. */
   private static final int MAX_OPEN = 65_536;
 
-  private final Gateway gateway;
+  /** The timeout of calls. It is fixed, because the NATS protocol does not carry the client's. */
+  static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  private final Context context;
   private final SequencedMap<String, Open> byReply = new LinkedHashMap<>();
 
   private record Open(ObservedRequest operation, long startMs) {}
 
-  OpenRequests(Gateway gateway) {
-    this.gateway = gateway;
+  OpenRequests(Context context) {
+    this.context = context;
   }
 
   void start(Command.Publish request, HeaderMapping mapping) {
-    String topic = gateway.names.addressOf(request.subject()).topic();
+    String topic = context.names.addressOf(request.subject()).topic();
     ObservedRequest operation =
-        ObservedRequest.start(gateway.bus.peer(), topic, request.subject(), mapping.headers());
+        ObservedRequest.start(context.bus.peer(), topic, request.subject(), mapping.headers());
     if (operation == null) {
       return;
     }
@@ -39,7 +43,7 @@ final class OpenRequests {
     if (earlier != null) {
       earlier.operation.end(null); // The replies on a shared subject cannot be told apart.
     }
-    byReply.put(request.reply(), new Open(operation, Gateway.nowMs()));
+    byReply.put(request.reply(), new Open(operation, Context.nowMs()));
     if (byReply.size() > MAX_OPEN) {
       expireOldest();
     }
@@ -68,7 +72,7 @@ final class OpenRequests {
 
   void tick(long nowMs) {
     while (!byReply.isEmpty()
-        && nowMs - byReply.firstEntry().getValue().startMs > RequestRouter.TIMEOUT.toMillis()) {
+        && nowMs - byReply.firstEntry().getValue().startMs > TIMEOUT.toMillis()) {
       expireOldest();
     }
   }

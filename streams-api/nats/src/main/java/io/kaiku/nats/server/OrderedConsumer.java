@@ -26,7 +26,6 @@ import org.jspecify.annotations.Nullable;
  * whether another follows. Exactly the last one therefore reports that none is pending.
  */
 final class OrderedConsumer extends JetStreamConsumer {
-
   /** The limit on buffered events. An event counts as at most half of it, so any two fit. */
   private static final int MAX_BUFFER_BYTES = 512 << 10;
 
@@ -51,21 +50,23 @@ final class OrderedConsumer extends JetStreamConsumer {
 
   private CompletableFuture<?> replay;
   private boolean isFollowing;
-  private long takenMs = Gateway.nowMs();
+  private long takenMs = Context.nowMs();
 
   /** The offset of the latest event of the replay, or -1 before the first. */
   private volatile long readOffset = -1;
 
   OrderedConsumer(
-      Gateway gateway,
-      Consumers.Key key,
+      Context context,
+      Topics topics,
+      Host host,
+      ConsumerKey key,
       String stream,
       ConsumerConfig config,
       Client owner,
       DurableTopic<Bytes> topic,
       Sequences sequences,
       @Nullable BucketRows rows) {
-    super(gateway, key, stream, config);
+    super(context, topics, host, key, stream, config);
     this.owner = owner;
     this.topic = topic;
     this.sequences = sequences;
@@ -94,10 +95,10 @@ final class OrderedConsumer extends JetStreamConsumer {
   private CompletableFuture<?> read(EventReplay<Bytes> events) {
     CompletableFuture<?> reading =
         events
-            .onMissed(count -> gateway.execute(() -> onGap(count)))
+            .onMissed(count -> context.execute(() -> onGap(count)))
             .forEach(this::onEvent)
             .toCompletableFuture();
-    gateway.after(reading, (done, failure) -> onReplayEnded(failure));
+    context.after(reading, (done, failure) -> onReplayEnded(failure));
     return reading;
   }
 
@@ -124,7 +125,7 @@ final class OrderedConsumer extends JetStreamConsumer {
                 && !BucketMessage.removesMarker(stored.headers())))
         && config.accepts(ConvertedEvent.subjectOf(event))) {
       room.acquire(weightOf(event));
-      gateway.execute(
+      context.execute(
           () -> {
             buffer.add(event);
             wake();
@@ -140,7 +141,7 @@ final class OrderedConsumer extends JetStreamConsumer {
     if (hasEnded()) {
       return;
     } else if (failure != null) {
-      gateway.report(
+      context.report(
           "consumer.failed",
           1,
           () -> "an ordered consumer of " + owner + " has ended: " + Causes.describe(failure));

@@ -44,7 +44,12 @@ final class Publications {
   private static final Pattern CONDITIONS =
       Pattern.compile("(?i)Nats-(Expected-Last-.*|Rollup|TTL|Incr|Batch-.*|Schedule.*)");
 
-  private final Gateway gateway;
+  private final Context context;
+  private final Subscribers subscribers;
+  private final RequestRouter requests;
+  private final Topics topics;
+  private final JetStream jetStream;
+  private final Feeds feeds;
   private final Map<String, Route> routes = new HashMap<>();
   private @Nullable Burst burst;
 
@@ -88,8 +93,19 @@ final class Publications {
     }
   }
 
-  Publications(Gateway gateway) {
-    this.gateway = gateway;
+  Publications(
+      Context context,
+      Subscribers subscribers,
+      RequestRouter requests,
+      Topics topics,
+      JetStream jetStream,
+      Feeds feeds) {
+    this.context = context;
+    this.subscribers = subscribers;
+    this.requests = requests;
+    this.topics = topics;
+    this.jetStream = jetStream;
+    this.feeds = feeds;
   }
 
   void publish(Client client, Command.Publish message) {
@@ -97,27 +113,27 @@ final class Publications {
     Route known = routes.get(subject);
     if (known != null
         && message.reply().isEmpty()
-        && gateway.topics.isListedFor(client)
+        && topics.isListedFor(client)
         && !subject.startsWith(BucketConfig.SUBJECT_PREFIX)) {
       guard(client, message, headers -> route(client, message, headers, known));
     } else if (!message.reply().isEmpty() && !Subjects.isLiteral(message.reply())) {
       client.refuse(subject, "the reply subject is invalid");
     } else if (subject.startsWith(BucketConfig.SUBJECT_PREFIX) && Subjects.isLiteral(subject)) {
       guard(client, message, headers -> storeInBucket(client, message, headers, true));
-    } else if (JetStream.owns(subject)) {
-      gateway.jetStream.onMessage(client, message);
+    } else if (Subjects.isReserved(subject)) {
+      jetStream.onMessage(client, message);
     } else if (known == null && !Subjects.isLiteral(subject)) {
       client.refuse(
           subject,
           Subjects.hasWildcard(subject)
               ? "the Kaiku gateway does not support * and > in the subject of a message"
               : "the subject is invalid");
-    } else if (RequestRouter.isInbox(subject) || RequestRouter.isReplyToken(subject)) {
-      guard(client, message, headers -> gateway.requests.onReply(client, message, headers));
-    } else if (gateway.topics.isListedFor(client)) {
+    } else if (Subjects.isInbox(subject) || ReplyTokens.isToken(subject)) {
+      guard(client, message, headers -> requests.onReply(client, message, headers));
+    } else if (topics.isListedFor(client)) {
       guard(client, message, headers -> route(client, message, headers, routeOf(subject)));
     } else {
-      client.holdUntil(gateway.topics.refresh(), () -> publish(client, message));
+      client.holdUntil(topics.refresh(), () -> publish(client, message));
     }
   }
 
@@ -137,14 +153,14 @@ final class Publications {
     int start = BucketConfig.SUBJECT_PREFIX.length();
     int end = subject.indexOf('.', start);
     String table = subject.substring(start, Math.max(start, end));
-    StreamConfig bucket = gateway.topics.known(table);
+    StreamConfig bucket = topics.known(table);
     if (bucket != null && bucket.isBucket()) {
       try {
         HeaderMapping mapping = HeaderMapping.of(headers);
         Meta meta =
             metaOf(client, new HeaderMapping(subject.substring(end + 1), mapping.headers()), "");
         client.track(
-            gateway.jetStream.buckets.write(client, bucket, meta, headers, message.payload()),
+            jetStream.buckets.write(client, bucket, meta, headers, message.payload()),
             Client.weightOf(message),
             (revision, failure) -> {
               if (failure != null) {
@@ -159,9 +175,9 @@ final class Publications {
       }
     } else if (mayLookUp) {
       client.holdUntil(
-          gateway.topics.refreshAnew(),
+          topics.refreshAnew(),
           () -> guard(client, message, same -> storeInBucket(client, message, headers, false)));
-    } else if (message.reply().isEmpty() && gateway.topics.storing(subject).isEmpty()) {
+    } else if (message.reply().isEmpty() && topics.storing(subject).isEmpty()) {
       client.refuse(subject, "there is no such bucket");
     } else {
       route(client, message, headers, routeOf(subject));
@@ -175,18 +191,18 @@ final class Publications {
     return routes.computeIfAbsent(
         subject,
         same -> {
-          TopicNames.Address address = gateway.names.addressOf(subject);
+          TopicNames.Address address = context.names.addressOf(subject);
           return new Route(
               address,
-              gateway.names.storedIn(address.topic(), subject),
-              gateway.topics.get(address.topic()));
+              context.names.storedIn(address.topic(), subject),
+              topics.get(address.topic()));
         });
   }
 
   private List<StreamConfig> streamsOf(Route route, String subject) {
-    if (route.streamsRevision != gateway.topics.revision()) {
-      route.streamsRevision = gateway.topics.revision();
-      route.streams = gateway.topics.storing(subject);
+    if (route.streamsRevision != topics.revision()) {
+      route.streamsRevision = topics.revision();
+      route.streams = topics.storing(subject);
     }
     return route.streams;
   }
@@ -205,7 +221,7 @@ final class Publications {
             }
           });
     } else if (message.reply().isEmpty()) {
-      String denial = gateway.access.denial(client.service(), route.permission);
+      String denial = client.denialOf(route.permission);
       if (denial != null) {
         client.refuse(message.subject(), denial);
       } else if (!client.joined.isDone()) {
@@ -213,19 +229,19 @@ final class Publications {
       } else {
         distribute(client, message, headers, route);
       }
-    } else if (gateway.requests.served.isService(message.subject())) {
-      gateway.requests.send(client, message, headers);
+    } else if (requests.served.isService(message.subject())) {
+      requests.send(client, message, headers);
     } else if (!streamsOf(route, message.subject()).isEmpty()) {
       storeAndAcknowledge(client, message, headers, route);
-    } else if (!route.topic.isKept() && gateway.requests.hasResponder(message.subject())) {
-      gateway.requests.send(client, message, headers);
+    } else if (!route.topic.isKept() && requests.hasResponder(message.subject())) {
+      requests.send(client, message, headers);
     } else {
       // The stream may be new. Later messages wait, because they may belong to it too.
       CompletableFuture<?> lookup =
-          Gateway.inBackground(() -> gateway.topics.find(route.address.topic()))
+          Context.inBackground(() -> topics.find(route.address.topic()))
               .orTimeout(Topics.MAX_WAIT_MS, TimeUnit.MILLISECONDS);
       client.holdUntil(
-          CompletableFuture.allOf(lookup, gateway.topics.refreshAnew().toCompletableFuture()),
+          CompletableFuture.allOf(lookup, topics.refreshAnew().toCompletableFuture()),
           () ->
               guard(
                   client, message, same -> routeRequest(client, message, headers, route, lookup)));
@@ -247,7 +263,7 @@ final class Publications {
               : ApiError.unavailable("the keepers of " + route.address.topic() + " do not respond");
       reply(client, message, error.toJson());
     } else {
-      gateway.requests.send(client, message, headers);
+      requests.send(client, message, headers);
     }
   }
 
@@ -262,8 +278,7 @@ final class Publications {
     HeaderMapping mapping = mappingOf(client, message, headers);
     for (StreamConfig stream : streamsOf(route, message.subject())) {
       isStoredInTopic |= stream.topic.equals(route.address.topic());
-      String denial =
-          gateway.access.denial(client.service(), new Permission(Right.PUBLISH, stream.topic));
+      String denial = client.denialOf(new Permission(Right.PUBLISH, stream.topic));
       String condition = conditionIn(headers);
       if (denial != null) {
         fail(client, message, inbox, ApiError.denied(denial));
@@ -300,8 +315,7 @@ final class Publications {
     if (!client.session.options().echoes()) {
       mapping = mapping.withNote(HeaderMapping.NO_ECHO, client.uniqueId);
     }
-    String reply =
-        message.reply().isEmpty() ? "" : gateway.requests.sealForSubscribers(client, message);
+    String reply = message.reply().isEmpty() ? "" : requests.sealForSubscribers(client, message);
     return reply.isEmpty() ? mapping : mapping.withNote(HeaderMapping.REPLY, reply);
   }
 
@@ -311,7 +325,7 @@ final class Publications {
     Meta meta = liveMetaOf(client, mapping, route);
     if (!groups.isEmpty()) {
       String names = groups.stream().map(group -> " " + group.name).collect(Collectors.joining());
-      meta = meta.header(HeaderMapping.GATEWAY, gateway.id + names);
+      meta = meta.header(HeaderMapping.GATEWAY, context.id + names);
     }
     Burst current = burstOf(client, route.topic);
     if (!route.topic.unheard.take(message.payload(), meta, message.size())) {
@@ -327,30 +341,30 @@ final class Publications {
         endBurst();
       }
     }
-    List<Subscriber> subscribers = subscribersOf(route, message.subject());
-    if (subscribers.isEmpty() && groups.isEmpty()) {
+    List<Subscriber> receivers = subscribersOf(route, message.subject());
+    if (receivers.isEmpty() && groups.isEmpty()) {
       return;
     }
     var event =
         ConvertedEvent.of(
-            message.subject(), mapping, client.service(), gateway.bus::id, message.payload());
+            message.subject(), mapping, client.service(), context.bus::id, message.payload());
     for (QueueGroupFeed group : groups) {
       group.deliver(event);
       if (group.isBehind()) {
         client.yieldToSubscriber();
       }
     }
-    for (Subscriber subscriber : subscribers) {
-      if (event.sendTo(subscriber) && subscriber.client.link.isBusy()) {
+    for (Subscriber subscriber : receivers) {
+      if (requests.sendEvent(event, subscriber) && subscriber.client.link.isBusy()) {
         client.yieldToSubscriber();
       }
     }
   }
 
   private List<QueueGroupFeed> directGroupsOf(Route route, String subject) {
-    if (route.groupsRevision != gateway.subscribers.revision()) {
-      route.groupsRevision = gateway.subscribers.revision();
-      route.groups = gateway.subscribers.groupsOf(subject);
+    if (route.groupsRevision != subscribers.revision) {
+      route.groupsRevision = subscribers.revision;
+      route.groups = feeds.groupsOf(subject);
       route.groups.stream().skip(MAX_DIRECT_GROUPS).forEach(QueueGroupFeed::stopServingDirectly);
     }
     return route.groups.isEmpty()
@@ -359,12 +373,12 @@ final class Publications {
   }
 
   private List<Subscriber> subscribersOf(Route route, String subject) {
-    if (route.revision == gateway.subscribers.revision()) {
+    if (route.revision == subscribers.revision) {
       return route.subscribers;
     }
-    List<Subscriber> found = gateway.subscribers.ofEvents(subject);
+    List<Subscriber> found = subscribers.ofEvents(subject);
     if (found.size() <= MAX_CACHED_SUBSCRIBERS) {
-      route.revision = gateway.subscribers.revision();
+      route.revision = subscribers.revision;
       route.subscribers = found;
     }
     return found;
@@ -377,11 +391,11 @@ final class Publications {
 
   private Meta liveMetaOf(Client client, HeaderMapping mapping, Route route) {
     if (!mapping.key().isEmpty() || !mapping.headers().isEmpty()) {
-      return metaOf(client, mapping, route.liveSubject).header(HeaderMapping.GATEWAY, gateway.id);
+      return metaOf(client, mapping, route.liveSubject).header(HeaderMapping.GATEWAY, context.id);
     }
     if (!client.service().equals(route.plainService)) {
       route.plain =
-          metaOf(client, mapping, route.liveSubject).header(HeaderMapping.GATEWAY, gateway.id);
+          metaOf(client, mapping, route.liveSubject).header(HeaderMapping.GATEWAY, context.id);
       route.plainService = client.service();
     }
     return route.plain;
@@ -396,7 +410,7 @@ final class Publications {
       String id = mapping.headers().getOrDefault(TopicSpec.ID_HEADER, "");
       meta = meta.headers(mapping.headers()).eventId(id);
     }
-    return gateway.access.isOther(client.service())
+    return context.access.isOther(client.service())
         ? meta.header(Authorizer.ACTING_FOR_HEADER, client.service())
         : meta;
   }
@@ -405,7 +419,7 @@ final class Publications {
     if (burst == null || !burst.client.equals(client) || !burst.topic.equals(topic)) {
       endBurst();
       burst = new Burst(client, topic);
-      gateway.execute(this::endBurst);
+      context.execute(this::endBurst);
       topic.unheard.check();
     }
     return burst;
@@ -433,16 +447,16 @@ final class Publications {
       String topic,
       String stream,
       String inbox) {
-    Meta meta = metaOf(client, mapping, gateway.names.storedIn(topic, message.subject()));
+    Meta meta = metaOf(client, mapping, context.names.storedIn(topic, message.subject()));
     client.track(
-        gateway.topics.get(topic).durable().publishInTurn(message.payload(), meta),
+        topics.get(topic).durable().publishInTurn(message.payload(), meta),
         Client.weightOf(message),
         (stored, failure) -> {
           if (failure != null) {
             fail(client, message, inbox, ApiError.of(failure));
           } else if (!inbox.isEmpty()) {
             if (!stored.duplicate()) {
-              gateway.jetStream.consumers.onStored(topic, message.subject(), stored.offset());
+              jetStream.consumers.onStored(topic, message.subject(), stored.offset());
             }
             ObjectNode response = Json.object().put("stream", stream).put("seq", stored.offset());
             reply(client, message, stored.duplicate() ? response.put("duplicate", true) : response);
@@ -450,7 +464,7 @@ final class Publications {
         });
   }
 
-  private static void fail(Client client, Command.Publish message, String inbox, ApiError error) {
+  private void fail(Client client, Command.Publish message, String inbox, ApiError error) {
     if (inbox.isEmpty()) {
       client.refuse(message.subject(), error.getMessage());
     } else {
@@ -460,14 +474,12 @@ final class Publications {
 
   private void storeAndAcknowledge(
       Client client, Command.Publish message, HeaderBlock headers, Route route) {
-    String denial = gateway.access.denial(client.service(), route.permission);
     String expected = headers.get("Nats-Expected-Stream");
     StreamConfig stream = route.streams.getFirst();
     try {
-      if (denial != null) {
-        throw ApiError.denied(denial);
-      } else if (!expected.isEmpty()
-          && !(gateway.names.topicsOf(expected).contains(stream.topic)
+      client.require(route.permission);
+      if (!expected.isEmpty()
+          && !(context.names.topicsOf(expected).contains(stream.topic)
               && stream.isCalled(expected))) {
         throw ApiError.wrongStream();
       }
@@ -490,7 +502,7 @@ final class Publications {
     return null;
   }
 
-  private static void reply(Client client, Command.Publish request, JsonNode response) {
-    client.reply(ClientMessage.of(request.reply(), Json.encode(response)));
+  private void reply(Client client, Command.Publish request, JsonNode response) {
+    subscribers.reply(client, ClientMessage.of(request.reply(), Json.encode(response)));
   }
 }

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.function.Function;
 
 /**
  * Gives all messages of a push consumer without a {@code deliver_group} to its subscribers at all
@@ -31,25 +32,36 @@ final class PushCopies {
   /** The acknowledgement of an older copy is treated as a late one. */
   private static final int MAX_COPIES = 16_384;
 
-  private final Gateway gateway;
-  private final Consumers consumers;
-  private final Set<Consumers.Key> own = new HashSet<>();
-  private final Map<GatewayLink, Set<Consumers.Key>> remote = new HashMap<>();
+  private final Context context;
+  private final Links links;
+  private final RequestRouter requests;
+  private final Topics topics;
+  private final RunningConsumers running;
+  private final Set<ConsumerKey> own = new HashSet<>();
+  private final Map<GatewayLink, Set<ConsumerKey>> remote = new HashMap<>();
 
   /** The gateway of each recent copy, by the subject of its acknowledgement. */
   private final SequencedMap<String, Origin> origins = new LinkedHashMap<>();
 
-  private record Origin(String link, Consumers.Key key) {}
+  private record Origin(String link, ConsumerKey key) {}
 
-  PushCopies(Gateway gateway, Consumers consumers) {
-    this.gateway = gateway;
-    this.consumers = consumers;
+  PushCopies(
+      Context context,
+      Links links,
+      RequestRouter requests,
+      Topics topics,
+      RunningConsumers running) {
+    this.context = context;
+    this.links = links;
+    this.requests = requests;
+    this.topics = topics;
+    this.running = running;
   }
 
   /** Notifies the other gateways if a consumer has got its first subscriber, or lost its last. */
-  void setSubscribers(Consumers.Key key, List<Subscriber> subscribers) {
+  void setSubscribers(ConsumerKey key, List<Subscriber> subscribers) {
     if (subscribers.isEmpty() ? own.remove(key) : own.add(key)) {
-      for (GatewayLink link : gateway.links.called()) {
+      for (GatewayLink link : links.called()) {
         send(link, key, Wire.Push.newBuilder().setSubscribed(!subscribers.isEmpty()));
         subscribers.forEach(subscriber -> subscriber.client.confirmAfter(link.sync()));
       }
@@ -64,25 +76,25 @@ final class PushCopies {
     remote.remove(link);
   }
 
-  private static void send(GatewayLink link, Consumers.Key key, Wire.Push.Builder push) {
+  private static void send(GatewayLink link, ConsumerKey key, Wire.Push.Builder push) {
     link.send(
         Wire.Frame.newBuilder().setPush(push.setTopic(key.topic()).setSubscription(key.name())));
   }
 
-  private List<GatewayLink> receiversOf(Consumers.Key key) {
+  private List<GatewayLink> receiversOf(ConsumerKey key) {
     return remote.entrySet().stream()
         .filter(entry -> entry.getValue().contains(key))
         .map(Map.Entry::getKey)
-        .filter(link -> gateway.access.allowsGateway(link.peer, key.permission()))
+        .filter(link -> context.access.allowsGateway(link.peer, key.permission()))
         .toList();
   }
 
   /** Returns whether a consumer must wait for another gateway, which still responds. */
-  boolean isBusy(Consumers.Key key) {
+  boolean isBusy(ConsumerKey key) {
     return receiversOf(key).stream().anyMatch(link -> link.isBusy() && !link.isSilent());
   }
 
-  void onDelivered(Consumers.Key key, ClientMessage message) {
+  void onDelivered(ConsumerKey key, ClientMessage message) {
     for (GatewayLink link : receiversOf(key)) {
       send(
           link,
@@ -103,10 +115,8 @@ final class PushCopies {
    */
   boolean forward(Client client, Command.Publish acknowledgement) {
     Origin origin = origins.get(acknowledgement.subject());
-    GatewayLink link = origin == null ? null : gateway.links.get(origin.link);
-    if (origin == null
-        || link == null
-        || !gateway.access.allows(client.service(), origin.key.permission())) {
+    GatewayLink link = origin == null ? null : links.get(origin.link);
+    if (origin == null || link == null || !client.may(origin.key.permission())) {
       return false;
     }
     send(
@@ -114,25 +124,26 @@ final class PushCopies {
         origin.key,
         Wire.Push.newBuilder()
             .setAcknowledgement(
-                gateway.requests.toWire(client, acknowledgement.subject(), acknowledgement)));
+                requests.toWire(client, acknowledgement.subject(), acknowledgement)));
     return !acknowledgement.reply().isEmpty()
         || receiversOf(origin.key).stream().anyMatch(other -> other.peer.equals(link.peer));
   }
 
-  void onFrame(GatewayLink link, Wire.Push push) {
-    var key = Consumers.Key.durable(push.getTopic(), push.getSubscription());
+  void onFrame(
+      GatewayLink link, Wire.Push push, Function<ConsumerKey, List<Subscriber>> subscribers) {
+    var key = ConsumerKey.durable(push.getTopic(), push.getSubscription());
     if (push.hasSubscribed()) {
       onSubscribed(link, key, push.getSubscribed());
-    } else if (push.hasCopy() && gateway.access.allowsGateway(link.peer, key.permission())) {
-      onCopy(link, key, push.getCopy());
+    } else if (push.hasCopy() && context.access.allowsGateway(link.peer, key.permission())) {
+      onCopy(link, key, push.getCopy(), subscribers.apply(key));
     } else if (push.hasAcknowledgement()
-        && gateway.access.allowsGateway(link.peer, key.permission())) {
+        && context.access.allowsGateway(link.peer, key.permission())) {
       onAcknowledgement(link, key, push.getAcknowledgement());
     }
   }
 
-  private void onSubscribed(GatewayLink link, Consumers.Key key, boolean isSubscribed) {
-    Set<Consumers.Key> keys = remote.computeIfAbsent(link, same -> new HashSet<>());
+  private void onSubscribed(GatewayLink link, ConsumerKey key, boolean isSubscribed) {
+    Set<ConsumerKey> keys = remote.computeIfAbsent(link, same -> new HashSet<>());
     if (!isSubscribed) {
       keys.remove(key);
     } else if (keys.add(key) && keys.size() > MAX_CONSUMERS) {
@@ -140,7 +151,8 @@ final class PushCopies {
     }
   }
 
-  private void onCopy(GatewayLink link, Consumers.Key key, Wire.Message copy) {
+  private void onCopy(
+      GatewayLink link, ConsumerKey key, Wire.Message copy, List<Subscriber> subscribers) {
     AckSubject subject = AckSubject.parse(copy.getReply());
     if (subject == null
         || !own.contains(key)
@@ -148,7 +160,7 @@ final class PushCopies {
       return;
     }
     if (!mayPublish(link, key.topic())) {
-      gateway.report(
+      context.report(
           "copy.refused",
           1,
           () ->
@@ -180,22 +192,20 @@ final class PushCopies {
             reply,
             headers.encode(),
             ProtoBytes.fromByteString(copy.getPayload()));
-    consumers.pushes.subscribersOf(key).stream()
-        .filter(one -> !one.isQueued())
-        .forEach(one -> one.send(message));
-    JetStreamConsumer running = consumers.running(key);
-    if (running != null) {
-      running.onCopy(subject);
+    subscribers.stream().filter(one -> !one.isQueued()).forEach(one -> one.send(message));
+    JetStreamConsumer consumer = running.all.get(key);
+    if (consumer != null) {
+      consumer.onCopy(subject);
     }
   }
 
   /** A copy has no signature, so its sender must be able to publish such a message anyway. */
   private boolean mayPublish(GatewayLink link, String topic) {
-    StreamConfig stream = gateway.topics.known(topic);
+    StreamConfig stream = topics.known(topic);
     List<PeerId> publishers =
         stream == null ? List.of() : stream.entry.spec().access().publishers();
     return (publishers == null || publishers.contains(link.peer))
-        && gateway.access.allowsGateway(link.peer, new Permission(Right.PUBLISH, topic));
+        && context.access.allowsGateway(link.peer, new Permission(Right.PUBLISH, topic));
   }
 
   /** Removes a status, and the name of a service that the other gateway cannot vouch for. */
@@ -206,20 +216,20 @@ final class PushCopies {
             .filter(
                 field ->
                     !field.name().equalsIgnoreCase(HeaderMapping.SERVICE)
-                        || gateway.access.mayActFor(link.peer, field.value()))
+                        || context.access.mayActFor(link.peer, field.value()))
             .toList());
   }
 
-  private void onAcknowledgement(GatewayLink link, Consumers.Key key, Wire.Message message) {
+  private void onAcknowledgement(GatewayLink link, ConsumerKey key, Wire.Message message) {
     AckSubject subject = AckSubject.parse(message.getSubject());
-    JetStreamConsumer consumer = consumers.running(key);
+    JetStreamConsumer consumer = running.all.get(key);
     Bytes payload = ProtoBytes.fromByteString(message.getPayload());
     if (subject == null
         || consumer == null
-        || !consumer.settle(subject, Consumers.bodyOf(payload))) {
-      gateway.counters.count("acknowledgement.late");
+        || !consumer.settle(subject, JetStreamConsumer.bodyOf(payload))) {
+      context.counters.count("acknowledgement.late");
     } else if (!message.getReply().isEmpty()) {
-      gateway.after(
+      context.after(
           consumer.commit(),
           (done, failure) -> {
             if (failure == null) {

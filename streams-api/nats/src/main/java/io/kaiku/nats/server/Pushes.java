@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -20,21 +22,35 @@ final class Pushes {
   /** How long a consumer waits after a failed start. */
   private static final long RETRY_MS = 1_000;
 
-  private final Gateway gateway;
-  private final Consumers consumers;
-  private final Map<Consumers.Key, Target> targets = new HashMap<>();
-  private final Map<String, Set<Consumers.Key>> bySubject = new HashMap<>();
-  private final Set<Consumers.Key> starting = new HashSet<>();
+  private final Context context;
+  private final Subscribers subscribers;
+  private final RunningConsumers running;
+  private final PushCopies copies;
+
+  /** Starts the consumer of a stream in the background. */
+  private final BiFunction<ConsumerKey, String, CompletableFuture<?>> starter;
+
+  private final Map<ConsumerKey, Target> targets = new HashMap<>();
+  private final Map<String, Set<ConsumerKey>> bySubject = new HashMap<>();
+  private final Set<ConsumerKey> starting = new HashSet<>();
 
   private record Target(String stream, ConsumerConfig config) {}
 
-  Pushes(Gateway gateway, Consumers consumers) {
-    this.gateway = gateway;
-    this.consumers = consumers;
+  Pushes(
+      Context context,
+      Subscribers subscribers,
+      RunningConsumers running,
+      PushCopies copies,
+      BiFunction<ConsumerKey, String, CompletableFuture<?>> starter) {
+    this.context = context;
+    this.subscribers = subscribers;
+    this.running = running;
+    this.copies = copies;
+    this.starter = starter;
   }
 
   /** Takes note of the present configuration of a consumer. */
-  void put(Consumers.Key key, String stream, ConsumerConfig config) {
+  void put(ConsumerKey key, String stream, ConsumerConfig config) {
     forget(key);
     if (config.isPush()) {
       targets.put(key, new Target(stream, config));
@@ -45,12 +61,12 @@ final class Pushes {
     }
   }
 
-  void remove(Consumers.Key key) {
+  void remove(ConsumerKey key) {
     forget(key);
-    consumers.copies.setSubscribers(key, List.of());
+    copies.setSubscribers(key, List.of());
   }
 
-  private void forget(Consumers.Key key) {
+  private void forget(ConsumerKey key) {
     Target target = targets.remove(key);
     if (target != null) {
       bySubject.computeIfPresent(
@@ -59,13 +75,13 @@ final class Pushes {
     }
   }
 
-  void removeIf(Predicate<Consumers.Key> isDeleted) {
+  void removeIf(Predicate<ConsumerKey> isDeleted) {
     targets.keySet().stream().filter(isDeleted).toList().forEach(this::remove);
   }
 
   /** Binds the consumers that push to a new subscription, and returns whether there are any. */
   boolean onSubscribed(String pattern) {
-    List<Consumers.Key> keys =
+    List<ConsumerKey> keys =
         (Subjects.hasWildcard(pattern) ? bySubject.keySet().stream() : Stream.of(pattern))
             .filter(subject -> bySubject.containsKey(subject) && Subjects.matches(pattern, subject))
             .flatMap(subject -> Objects.requireNonNull(bySubject.get(subject)).stream())
@@ -82,43 +98,41 @@ final class Pushes {
   }
 
   /** Returns the subscribers that may receive the messages of a consumer. */
-  List<Subscriber> subscribersOf(Consumers.Key key) {
+  List<Subscriber> subscribersOf(ConsumerKey key) {
     Target target = targets.get(key);
     if (target == null) {
       return List.of();
     }
     String group = target.config.deliverGroup();
-    List<Subscriber> subscribers = gateway.subscribers.matching(target.config.deliverSubject());
-    subscribers.removeIf(
+    List<Subscriber> found = subscribers.matching(target.config.deliverSubject());
+    found.removeIf(
         one ->
             one.isLeaving
                 || !(group.isEmpty() || group.equals(one.interest.queue()))
                 || !(key.service() == null || key.service().equals(one.client.service()))
-                || !gateway.access.allows(one.client.service(), key.permission()));
-    return subscribers;
+                || !one.client.may(key.permission()));
+    return found;
   }
 
-  void bind(Consumers.Key key) {
+  void bind(ConsumerKey key) {
     Target target = targets.get(key);
-    if (target == null || !consumers.mayDeliver()) {
+    if (target == null || !running.mayDeliver()) {
       return;
     }
-    List<Subscriber> subscribers = subscribersOf(key);
+    List<Subscriber> found = subscribersOf(key);
     if (target.config.isStored()) {
-      consumers.copies.setSubscribers(
-          key, subscribers.stream().filter(one -> !one.isQueued()).toList());
+      copies.setSubscribers(key, found.stream().filter(one -> !one.isQueued()).toList());
     }
-    JetStreamConsumer running = consumers.running(key);
-    if (running != null) {
-      running.bind(subscribers);
-    } else if (!subscribers.isEmpty() && starting.add(key)) {
-      gateway.after(
-          consumers.startInBackground(key, target.stream),
-          (started, failure) -> onStarted(key, failure));
+    JetStreamConsumer consumer = running.all.get(key);
+    if (consumer != null) {
+      consumer.bind(found);
+    } else if (!found.isEmpty() && starting.add(key)) {
+      context.after(
+          starter.apply(key, target.stream), (started, failure) -> onStarted(key, failure));
     }
   }
 
-  private void onStarted(Consumers.Key key, @Nullable Throwable failure) {
+  private void onStarted(ConsumerKey key, @Nullable Throwable failure) {
     if (failure == null) {
       starting.remove(key);
       bind(key);
@@ -126,11 +140,11 @@ final class Pushes {
       starting.remove(key);
       remove(key);
     } else {
-      gateway.report(
+      context.report(
           "push.delayed",
           1,
           () -> "the consumer " + key.name() + " must wait: " + Causes.describe(failure));
-      gateway.schedule(RETRY_MS, () -> starting.remove(key));
+      context.schedule(RETRY_MS, () -> starting.remove(key));
     }
   }
 }

@@ -23,7 +23,7 @@ final class QueueGroupBridge {
   private static final int EVENT_OVERHEAD_BYTES = 512;
   private static final long DRAIN_POLL_MS = 1;
 
-  private final Gateway gateway;
+  private final Context context;
   private final String group;
   private final Subscription subscription;
   private final Map<Bytes, Message<Bytes>> collected = new LinkedHashMap<>();
@@ -35,13 +35,13 @@ final class QueueGroupBridge {
   private long dropped;
 
   /** Starts to collect the events that a consumer's filter accepts. */
-  QueueGroupBridge(Gateway gateway, String group, ConsumerBuilder<Bytes> consumer) {
-    this.gateway = gateway;
+  QueueGroupBridge(Context context, String group, ConsumerBuilder<Bytes> consumer) {
+    this.context = context;
     this.group = group;
     this.subscription =
         consumer
-            .onMissed(count -> gateway.execute(() -> dropped += count))
-            .startBatch(MAX_BATCH, events -> gateway.run(() -> events.forEach(this::collect)));
+            .onMissed(count -> context.execute(() -> dropped += count))
+            .startBatch(MAX_BATCH, events -> context.run(() -> events.forEach(this::collect)));
   }
 
   private void collect(Message<Bytes> event) {
@@ -83,7 +83,7 @@ final class QueueGroupBridge {
     if (counts.waiting() == 0 || counts.offered() - counts.waiting() >= offered) {
       subscription.close();
     } else {
-      gateway.schedule(DRAIN_POLL_MS, () -> stopAfter(offered));
+      context.schedule(DRAIN_POLL_MS, () -> stopAfter(offered));
     }
   }
 

@@ -32,7 +32,9 @@ final class QueueGroupFeed {
 
   final String name;
 
-  private final Gateway gateway;
+  private final Context context;
+  private final RequestRouter requests;
+  private final Topics topics;
   private final EventTopic<Bytes> topic;
   private final Runnable onUnused;
   private final List<Subscriber> subscribers = new ArrayList<>();
@@ -56,10 +58,18 @@ final class QueueGroupFeed {
    */
   private boolean isAlone = true;
 
-  private long checkedMs = Gateway.nowMs() - CHECK_MS;
+  private long checkedMs = Context.nowMs() - CHECK_MS;
 
-  QueueGroupFeed(Gateway gateway, EventTopic<Bytes> topic, String name, Runnable onUnused) {
-    this.gateway = gateway;
+  QueueGroupFeed(
+      Context context,
+      RequestRouter requests,
+      Topics topics,
+      EventTopic<Bytes> topic,
+      String name,
+      Runnable onUnused) {
+    this.context = context;
+    this.requests = requests;
+    this.topics = topics;
     this.topic = topic;
     this.name = name;
     this.onUnused = onUnused;
@@ -86,8 +96,8 @@ final class QueueGroupFeed {
   }
 
   boolean isAlone() {
-    if (isAlone && Gateway.nowMs() - checkedMs >= CHECK_MS) {
-      checkedMs = Gateway.nowMs();
+    if (isAlone && Context.nowMs() - checkedMs >= CHECK_MS) {
+      checkedMs = Context.nowMs();
       isAlone = !hasOtherMembers();
     }
     return isAlone;
@@ -102,7 +112,7 @@ final class QueueGroupFeed {
   }
 
   private boolean hasOtherMembers() {
-    return gateway.bus.peer().runtime().services().hasOtherMembers(topic.name(), name);
+    return context.bus.peer().runtime().services().hasOtherMembers(topic.name(), name);
   }
 
   private Set<String> wanted() {
@@ -118,16 +128,15 @@ final class QueueGroupFeed {
       Subscription old = member;
       member = null;
       if (old == null) {
-        gateway.execute(this::join);
+        context.execute(this::join);
         return settled();
       }
       if (!wanted().isEmpty() && !hasOtherMembers()) {
-        bridge = new QueueGroupBridge(gateway, name, consumerOf(patterns));
+        bridge = new QueueGroupBridge(context, name, consumerOf(patterns));
       }
       // The old member takes its share of what the clients have already published.
-      gateway.after(
-          gateway
-              .topics
+      context.after(
+          topics
               .get(topic.name())
               .published
               .handle((result, failure) -> old)
@@ -145,7 +154,7 @@ final class QueueGroupFeed {
     } catch (KaikuException e) {
       List.copyOf(subscribers).stream()
           .filter(subscriber -> !subscriber.isLeaving)
-          .forEach(subscriber -> gateway.subscribers.refuse(subscriber, e.getMessage()));
+          .forEach(subscriber -> subscriber.refuse(e.getMessage()));
     }
     patterns = wanted();
     QueueGroupBridge used = bridge;
@@ -154,7 +163,7 @@ final class QueueGroupFeed {
       finish(current);
       return;
     }
-    gateway.after(
+    context.after(
         used.stop(),
         (done, failure) -> {
           bridge = null;
@@ -191,12 +200,12 @@ final class QueueGroupFeed {
   private Subscription start(Set<String> wanted, CompletableFuture<Boolean> bridgeEnded) {
     return consumerOf(wanted)
         .group(name)
-        .onMissed(count -> gateway.execute(() -> onMissed(count)))
+        .onMissed(count -> context.execute(() -> onMissed(count)))
         .startBatch(
             MAX_BATCH,
             events -> {
               bridgeEnded.join();
-              gateway.run(() -> onEvents(events));
+              context.run(() -> onEvents(events));
             });
   }
 
@@ -223,15 +232,16 @@ final class QueueGroupFeed {
             .toList();
     if (!matching.isEmpty() && matching.stream().allMatch(event::isEchoFor)) {
       Client publisher = matching.getFirst().client;
-      if (!gateway.requests.passOn(publisher, event, name) && hasOtherMembers()) {
+      if (!requests.passOn(publisher, event, name) && hasOtherMembers()) {
         publisher.refuse(
             subject,
             "the Kaiku gateway does not support echo: false for a member of the queue group "
                 + name
                 + " that cannot send requests to another one, so the group has missed the message");
       }
-    } else if (!matching.isEmpty() && !Subscriber.offerToOne(matching, event::sendTo)) {
-      gateway.report(
+    } else if (!matching.isEmpty()
+        && !Subscriber.offerToOne(matching, one -> requests.sendEvent(event, one))) {
+      context.report(
           "group.missed",
           1,
           () ->

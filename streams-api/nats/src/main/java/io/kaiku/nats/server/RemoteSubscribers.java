@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The subscriptions at other gateways, and the choice of those that get a request. */
 final class RemoteSubscribers {
-  private final Gateway gateway;
+  private final Context context;
   private final Services services;
   private final GatewayCalls calls;
   private final SubjectIndex<Entry> index = new SubjectIndex<>();
@@ -39,8 +39,8 @@ final class RemoteSubscribers {
     }
   }
 
-  RemoteSubscribers(Gateway gateway, Services services, GatewayCalls calls) {
-    this.gateway = gateway;
+  RemoteSubscribers(Context context, Services services, GatewayCalls calls) {
+    this.context = context;
     this.services = services;
     this.calls = calls;
   }
@@ -85,12 +85,12 @@ final class RemoteSubscribers {
     if (index.isEmpty()) {
       return List.of();
     }
-    String topic = gateway.names.addressOf(subject).topic();
+    String topic = context.names.addressOf(subject).topic();
     List<Entry> found = index.match(subject);
     found.removeIf(
         entry ->
-            !gateway.names.addressOf(entry.interest.getPattern()).topic().equals(topic)
-                || !gateway.access.mayServe(entry.link.peer, entry.interest.getService(), subject));
+            !context.names.addressOf(entry.interest.getPattern()).topic().equals(topic)
+                || !context.access.mayServe(entry.link.peer, entry.interest.getService(), subject));
     return found;
   }
 

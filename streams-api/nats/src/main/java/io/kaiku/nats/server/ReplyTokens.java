@@ -37,6 +37,10 @@ final class ReplyTokens {
     }
   }
 
+  static boolean isToken(String subject) {
+    return subject.startsWith(PREFIX);
+  }
+
   /** Returns a reply subject that cannot be guessed, and leads to no inbox. */
   String newToken() {
     return PREFIX + HexFormat.of().formatHex(randomBytes());

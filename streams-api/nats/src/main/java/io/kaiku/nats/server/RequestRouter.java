@@ -14,20 +14,16 @@ import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.nats.core.LinkFrames;
 import io.kaiku.nats.core.ProtocolParser;
+import io.kaiku.nats.core.Subjects;
 import io.kaiku.nats.proto.Wire;
 import io.kaiku.streams.CallException;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.rpc.CallOptions;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,16 +31,10 @@ import org.jspecify.annotations.Nullable;
  * responders of the bus count as one more queue group, which gets it unless another has.
  */
 final class RequestRouter {
-  /** The timeout of calls. It is fixed, because the NATS protocol does not carry the client's. */
-  static final Duration TIMEOUT = Duration.ofSeconds(30);
-
   /** What a call adds to a client's backlog. This limits it to about 1,024 calls at a time. */
   private static final long CALL_WEIGHT = 4 << 10;
 
   private static final int MAX_REMEMBERED = 4_096;
-
-  /** The names that a call can have. */
-  static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
 
   /** Begins a reply subject that has the ID of a link, and a token of the gateway at its end. */
   private static final String LINK_PREFIX = ReplyTokens.PREFIX + "link.";
@@ -55,102 +45,46 @@ final class RequestRouter {
   final ServedSubjects served;
   final OpenRequests open;
 
-  private final Gateway gateway;
-  private final ReplyTokens tokens = new ReplyTokens();
+  private final Context context;
+  private final Subscribers subscribers;
+  private final Links links;
 
   /** The subjects whose last call has found a responder. */
   private final Set<String> answered = new HashSet<>();
 
-  /** The queue groups and the other gateways that have got a request. See {@link #deliver}. */
+  /**
+   * The queue groups and the other gateways that have got a request. See {@link
+   * Subscribers#deliver}.
+   */
   private record Reached(Set<String> queues, Set<PeerId> gateways) {}
 
-  RequestRouter(Gateway gateway, List<String> services) {
-    this.gateway = gateway;
-    this.open = new OpenRequests(gateway);
-    this.served = new ServedSubjects(gateway, services, tokens);
-  }
-
-  /**
-   * Returns whether a subject or a pattern is an inbox, also with a prefix like {@code _INBOX_a}.
-   */
-  static boolean isInbox(String subject) {
-    return subject.startsWith("_INBOX");
-  }
-
-  static boolean isReplyToken(String subject) {
-    return subject.startsWith(ReplyTokens.PREFIX);
+  RequestRouter(Context context, Subscribers subscribers, Links links, List<String> services) {
+    this.context = context;
+    this.subscribers = subscribers;
+    this.links = links;
+    this.open = new OpenRequests(context);
+    this.served = new ServedSubjects(context, subscribers, services);
   }
 
   /** Returns whether a subject is likely to have a responder, and so is not a stream. */
   boolean hasResponder(String subject) {
     return answered.contains(subject)
-        || !respondersOf(subject).isEmpty()
-        || gateway.links.remote.hasResponder(subject);
-  }
-
-  List<Subscriber> respondersOf(String subject) {
-    var serving = new Permission(Right.SERVE, subject);
-    List<Subscriber> found = gateway.subscribers.matching(subject);
-    found.removeIf(subscriber -> !gateway.access.allows(subscriber.client.service(), serving));
-    return found;
+        || !subscribers.respondersOf(subject).isEmpty()
+        || links.remote.hasResponder(subject);
   }
 
   private static boolean isEcho(Client sender, Subscriber subscriber) {
     return !sender.session.options().echoes() && subscriber.client.equals(sender);
   }
 
-  /**
-   * Sends a message to each subscriber outside queue groups, and to one of each group.
-   *
-   * @param service the sender's service, or null if the gateway has created the reply subject. A
-   *     subscriber of another service gets a sealed reply subject, because the sender could
-   *     otherwise make it publish to any subject.
-   * @return the groups that have received it, where the empty name stands for other subscribers
-   */
-  Set<String> deliver(
-      List<Subscriber> subscribers,
-      Command.Publish message,
-      HeaderBlock headers,
-      @Nullable String service) {
-    Bytes encoded = headers.encode();
-    Predicate<Subscriber> send =
-        subscriber -> {
-          String reply =
-              service != null
-                      && !message.reply().isEmpty()
-                      && !subscriber.client.service().equals(service)
-                  ? tokens.seal(new ReplyTokens.Inbox(service, message.reply()))
-                  : message.reply();
-          return subscriber.send(
-              new ClientMessage(message.subject(), reply, encoded, message.payload()));
-        };
-    Set<String> taken = new HashSet<>();
-    Map<String, List<Subscriber>> groups = new HashMap<>();
-    for (Subscriber subscriber : subscribers) {
-      if (subscriber.isQueued()) {
-        groups
-            .computeIfAbsent(subscriber.interest.queue(), same -> new ArrayList<>())
-            .add(subscriber);
-      } else if (send.test(subscriber)) {
-        taken.add("");
-      }
-    }
-    groups.forEach(
-        (queue, members) -> {
-          if (Subscriber.offerToOne(members, send)) {
-            taken.add(queue);
-          }
-        });
-    return taken;
-  }
-
   /** Sends the request of a client. */
   void send(Client client, Command.Publish request, HeaderBlock headers) {
     String subject = request.subject();
-    String denial = gateway.access.denial(client.service(), new Permission(Right.CALL, subject));
+    String denial = client.denialOf(new Permission(Right.CALL, subject));
     if (denial != null) {
       client.refuse(subject, denial);
-      client.reply(ClientMessage.of(request.reply(), ServiceErrors.headersOf(403, denial)));
+      subscribers.reply(
+          client, ClientMessage.of(request.reply(), ServiceErrors.headersOf(403, denial)));
       return;
     }
     HeaderMapping mapping = HeaderMapping.of(headers);
@@ -158,14 +92,15 @@ final class RequestRouter {
     Reached reached = offer(client, request, mapping);
     if (reached.queues.isEmpty()) {
       call(client, request, mapping, null);
-    } else if (reached.queues.equals(Set.of("")) && NAME.matcher(subject).matches()) {
+    } else if (reached.queues.equals(Set.of(""))
+        && ServedSubjects.NAME.matcher(subject).matches()) {
       // A subscriber outside queue groups may only watch.
       PeerId other =
-          gateway.links.remote.otherResponderOf(
+          links.remote.otherResponderOf(
               subject,
               peer ->
                   reached.gateways.contains(peer)
-                      || (peer.equals(gateway.bus.peer().id()) && served.includes(subject)));
+                      || (peer.equals(context.bus.peer().id()) && served.includes(subject)));
       if (other != null) {
         call(client, request, mapping, other);
       }
@@ -173,14 +108,14 @@ final class RequestRouter {
   }
 
   private Reached offer(Client client, Command.Publish request, HeaderMapping mapping) {
-    List<Subscriber> responders = respondersOf(request.subject());
+    List<Subscriber> responders = subscribers.respondersOf(request.subject());
     responders.removeIf(one -> one.isLeaving || isEcho(client, one));
     var reached =
         new Reached(
-            deliver(responders, request, mapping.toBlock(client.service()), client.service()),
+            subscribers.deliver(
+                responders, request, mapping.toBlock(client.service()), client.service()),
             new HashSet<>());
-    gateway
-        .links
+    links
         .remote
         .choose(request.subject(), reached.queues)
         .forEach(
@@ -206,27 +141,40 @@ final class RequestRouter {
    */
   String sealForSubscribers(Client client, Command.Publish message) {
     String subject = message.subject();
-    return (!respondersOf(subject).isEmpty() || gateway.links.remote.hasResponder(subject))
-            && gateway.access.allows(client.service(), new Permission(Right.CALL, subject))
-        ? tokens.seal(new ReplyTokens.Inbox(client.service(), message.reply()))
+    return (!subscribers.respondersOf(subject).isEmpty() || links.remote.hasResponder(subject))
+            && client.may(new Permission(Right.CALL, subject))
+        ? context.tokens.seal(new ReplyTokens.Inbox(client.service(), message.reply()))
         : "";
   }
 
+  /** Sends an event, and returns false if it would be an echo, or the subscriber takes no more. */
+  boolean sendEvent(ConvertedEvent event, Subscriber subscriber) {
+    if (event.isEchoFor(subscriber)) {
+      return false;
+    }
+    ClientMessage message = event.message();
+    if (!event.reply().isEmpty()) {
+      String inbox = replySubjectOf(event, subscriber);
+      message = new ClientMessage(message.subject(), inbox, message.headers(), message.payload());
+    }
+    return subscriber.sendEvent(message, event.headers());
+  }
+
   /** Returns the subject on which a subscriber can respond to an event, or an empty string. */
-  String replySubjectOf(ConvertedEvent event, Subscriber subscriber) {
+  private String replySubjectOf(ConvertedEvent event, Subscriber subscriber) {
     String token = event.reply();
     String service = subscriber.client.service();
-    if (!isReplyToken(token)
+    if (!ReplyTokens.isToken(token)
         || !LinkFrames.isSubject(token)
-        || !gateway.access.allows(
-            service, new Permission(Right.SERVE, event.message().subject()))) {
+        || !subscriber.client.may(new Permission(Right.SERVE, event.message().subject()))) {
       return "";
     }
-    GatewayLink link = gateway.links.to(event.from());
+    GatewayLink link = links.to(event.from());
     if (link != null) {
       return LINK_PREFIX + link.id + "." + token;
     }
-    ReplyTokens.Inbox inbox = event.from().equals(gateway.bus.id()) ? tokens.open(token) : null;
+    ReplyTokens.Inbox inbox =
+        event.from().equals(context.bus.id()) ? context.tokens.open(token) : null;
     return inbox == null ? "" : inbox.service().equals(service) ? inbox.subject() : token;
   }
 
@@ -236,12 +184,12 @@ final class RequestRouter {
    */
   boolean passOn(Client client, ConvertedEvent event, String queue) {
     ClientMessage message = event.message();
-    if (!gateway.access.allows(client.service(), new Permission(Right.CALL, message.subject()))) {
+    if (!client.may(new Permission(Right.CALL, message.subject()))) {
       return false;
     }
     var request = new Command.Publish(message.subject(), "", message.headers(), message.payload());
     Optional<GatewayLink> link =
-        gateway.links.remote.choose(message.subject(), Set.of()).entrySet().stream()
+        links.remote.choose(message.subject(), Set.of()).entrySet().stream()
             .filter(chosen -> chosen.getValue().contains(queue))
             .map(Map.Entry::getKey)
             .findAny();
@@ -262,7 +210,7 @@ final class RequestRouter {
         .setReply(
             message.reply().isEmpty()
                 ? ""
-                : tokens.seal(new ReplyTokens.Inbox(sender.service(), message.reply())))
+                : context.tokens.seal(new ReplyTokens.Inbox(sender.service(), message.reply())))
         .setService(sender.service())
         .setHeaders(ProtoBytes.toByteString(message.headers()))
         .setPayload(ProtoBytes.toByteString(message.payload()));
@@ -290,7 +238,7 @@ final class RequestRouter {
 
   void onRemoteRequest(GatewayLink link, Wire.Message request) {
     String subject = request.getSubject();
-    Denial denial = gateway.access.denialOfCall(link.peer, subject);
+    Denial denial = context.access.denialOfCall(link.peer, subject);
     if (denial != null) {
       link.send(
           Wire.Frame.newBuilder()
@@ -302,13 +250,13 @@ final class RequestRouter {
                               ServiceErrors.headersOf(403, denial.text()).encode()))));
       return;
     }
-    List<Subscriber> responders = respondersOf(subject);
+    List<Subscriber> responders = subscribers.respondersOf(subject);
     responders.removeIf(
         one -> !one.isAnnounced || !request.getQueuesList().contains(one.interest.queue()));
     String service =
-        gateway.access.attribute(
+        context.access.attribute(
             link.peer, request.getService(), new Permission(Right.CALL, subject));
-    deliver(
+    subscribers.deliver(
         responders,
         fromWire(link, subject, request),
         HeaderMapping.of(headersOf(link, request)).toBlock(service),
@@ -316,16 +264,16 @@ final class RequestRouter {
   }
 
   void onRemoteReply(GatewayLink link, Wire.Message reply) {
-    if (isInbox(reply.getSubject())) {
+    if (Subjects.isInbox(reply.getSubject())) {
       onRemoteInboxMessage(link, reply);
       return;
     }
     ReplyTokens.Inbox inbox =
-        isReplyToken(reply.getSubject()) ? tokens.open(reply.getSubject()) : null;
+        ReplyTokens.isToken(reply.getSubject()) ? context.tokens.open(reply.getSubject()) : null;
     if (inbox != null) {
       String service =
-          gateway.access.attribute(link.peer, reply.getService(), new Permission(Right.SERVE, ""));
-      deliver(
+          context.access.attribute(link.peer, reply.getService(), new Permission(Right.SERVE, ""));
+      subscribers.deliver(
           ownersOf(inbox),
           fromWire(link, inbox.subject(), reply),
           shown(headersOf(link, reply), service),
@@ -335,8 +283,8 @@ final class RequestRouter {
 
   private void onRemoteInboxMessage(GatewayLink link, Wire.Message message) {
     var inbox = new ReplyTokens.Inbox(message.getService(), message.getSubject());
-    if (gateway.access.mayActFor(link.peer, inbox.service())) {
-      deliver(
+    if (context.access.mayActFor(link.peer, inbox.service())) {
+      subscribers.deliver(
           ownersOf(inbox),
           fromWire(link, inbox.subject(), message),
           shown(headersOf(link, message), inbox.service()),
@@ -352,20 +300,20 @@ final class RequestRouter {
   private void call(
       Client client, Command.Publish request, HeaderMapping mapping, @Nullable PeerId target) {
     String subject = request.subject();
-    if (!NAME.matcher(subject).matches()) {
+    if (!ServedSubjects.NAME.matcher(subject).matches()) {
       onNoResponders(client, request, mapping);
       return;
     }
-    CallOptions options = CallOptions.defaults().withTimeout(TIMEOUT);
+    CallOptions options = CallOptions.defaults().withTimeout(OpenRequests.TIMEOUT);
     options = target == null ? options : options.withTarget(target.toString());
     for (Map.Entry<String, String> header : mapping.headers().entrySet()) {
       options = options.withHeader(header.getKey(), header.getValue());
     }
-    if (gateway.access.isOther(client.service())) {
+    if (context.access.isOther(client.service())) {
       options = options.withHeader(Authorizer.ACTING_FOR_HEADER, client.service());
     }
     client.track(
-        gateway
+        context
             .bus
             .requests(subject, Codec.bytes(), Codec.bytes())
             .unobserved(open.contextOf(request))
@@ -384,13 +332,13 @@ final class RequestRouter {
   private void onNoResponders(Client client, Command.Publish request, HeaderMapping mapping) {
     answered.remove(request.subject());
     client.track(
-        gateway.links.connect(),
+        links.connect(),
         CALL_WEIGHT + request.size(),
         (linked, failure) -> {
-          if (!gateway.links.remote.hasResponder(request.subject())
+          if (!links.remote.hasResponder(request.subject())
               || offer(client, request, mapping).queues.isEmpty()) {
             open.onNoResponders(request.reply());
-            client.replyNoResponders(request.reply());
+            subscribers.replyNoResponders(client, request.reply());
           }
         });
   }
@@ -402,13 +350,13 @@ final class RequestRouter {
     }
     answered.add(request.subject());
     if (failure != null) {
-      client.reply(ClientMessage.of(request.reply(), ServiceErrors.headersOf(failure)));
+      subscribers.reply(
+          client, ClientMessage.of(request.reply(), ServiceErrors.headersOf(failure)));
     } else if (response.size() > ProtocolParser.MAX_PAYLOAD_BYTES) {
-      client.reply(
-          ClientMessage.of(
-              request.reply(), ServiceErrors.headersOf(500, "the response exceeds max_payload")));
+      HeaderBlock error = ServiceErrors.headersOf(500, "the response exceeds max_payload");
+      subscribers.reply(client, ClientMessage.of(request.reply(), error));
     } else {
-      client.reply(ClientMessage.of(request.reply(), response));
+      subscribers.reply(client, ClientMessage.of(request.reply(), response));
     }
   }
 
@@ -418,21 +366,23 @@ final class RequestRouter {
       return;
     }
     ReplyTokens.Inbox inbox =
-        isInbox(reply.subject())
+        Subjects.isInbox(reply.subject())
             ? new ReplyTokens.Inbox(client.service(), reply.subject())
-            : tokens.open(reply.subject());
+            : context.tokens.open(reply.subject());
     if (inbox == null) {
-      client.replyNoResponders(reply.reply());
+      subscribers.replyNoResponders(client, reply.reply());
       return;
     }
     List<Subscriber> owners = ownersOf(inbox);
-    if (owners.isEmpty() && isInbox(reply.subject()) && offerToGateways(client, reply)) {
+    if (owners.isEmpty() && Subjects.isInbox(reply.subject()) && offerToGateways(client, reply)) {
       return;
     }
     owners.removeIf(one -> isEcho(client, one));
     var message = new Command.Publish(inbox.subject(), reply.reply(), Bytes.EMPTY, reply.payload());
-    if (deliver(owners, message, shown(headers, client.service()), client.service()).isEmpty()) {
-      client.replyNoResponders(reply.reply());
+    if (subscribers
+        .deliver(owners, message, shown(headers, client.service()), client.service())
+        .isEmpty()) {
+      subscribers.replyNoResponders(client, reply.reply());
     }
   }
 
@@ -441,12 +391,12 @@ final class RequestRouter {
    * Gateways do not announce inboxes, and one that has travelled in a stored job can be anywhere.
    */
   private boolean offerToGateways(Client client, Command.Publish message) {
-    List<GatewayLink> links =
-        gateway.links.called().stream()
-            .filter(link -> gateway.access.mayActFor(link.peer, client.service()))
+    List<GatewayLink> entitled =
+        links.called().stream()
+            .filter(link -> context.access.mayActFor(link.peer, client.service()))
             .toList();
-    links.forEach(link -> sendReply(link, client, message.subject(), message));
-    return !links.isEmpty();
+    entitled.forEach(link -> sendReply(link, client, message.subject(), message));
+    return !entitled.isEmpty();
   }
 
   private void sendReply(GatewayLink link, Client client, String subject, Command.Publish reply) {
@@ -462,7 +412,7 @@ final class RequestRouter {
         reply.subject().startsWith(LINK_PREFIX)
             ? reply.subject().substring(LINK_PREFIX.length()).split("\\.", 2)
             : new String[0];
-    GatewayLink link = parts.length == 2 ? gateway.links.get(parts[0]) : null;
+    GatewayLink link = parts.length == 2 ? links.get(parts[0]) : null;
     if (link != null) {
       sendReply(link, client, parts[1], reply);
     }
@@ -470,9 +420,9 @@ final class RequestRouter {
   }
 
   private List<Subscriber> ownersOf(ReplyTokens.Inbox inbox) {
-    List<Subscriber> owners = gateway.subscribers.matching(inbox.subject());
+    List<Subscriber> owners = subscribers.matching(inbox.subject());
     if (owners.removeIf(one -> !one.client.service().equals(inbox.service())) && owners.isEmpty()) {
-      gateway.report(
+      context.report(
           "inbox.refused",
           1,
           () ->

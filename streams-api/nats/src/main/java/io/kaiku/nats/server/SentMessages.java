@@ -147,7 +147,7 @@ final class SentMessages {
       AcknowledgeableMessage<Bytes> message,
       Client client,
       ConsumerConfig config) {
-    long nowMs = Gateway.nowMs();
+    long nowMs = Context.nowMs();
     long waitMs = config.ackWaitMs(message.attempt());
     boolean isOpen = message.extendDeadline(Duration.ofMillis(waitMs));
     if (isOpen) {
@@ -186,7 +186,7 @@ final class SentMessages {
   }
 
   private boolean settle(MessageId id, String body, ConsumerConfig config) {
-    long nowMs = Gateway.nowMs();
+    long nowMs = Context.nowMs();
     Sent sent = unacknowledged.get(id);
     if (sent == null || nowMs > sent.deadlineMs) {
       unacknowledged.remove(id);
@@ -240,7 +240,7 @@ final class SentMessages {
         settled.pollFirstEntry();
       }
     } else if (!isInTime && isPositive(body) && late.size() < MAX_LATE) {
-      late.put(id, new Late(body, Gateway.nowMs())); // Its deadline has only just passed.
+      late.put(id, new Late(body, Context.nowMs())); // Its deadline has only just passed.
     }
     return isInTime;
   }

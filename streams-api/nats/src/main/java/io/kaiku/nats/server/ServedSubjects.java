@@ -22,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Passes the calls of the bus to clients, on the subjects that the gateway's options name. */
@@ -29,9 +30,12 @@ final class ServedSubjects {
   /** How long the last responder stays for the calls that were sent before it was withdrawn. */
   private static final long LINGER_MS = 200;
 
-  private final Gateway gateway;
+  /** The names that a call can have. */
+  static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+
+  private final Context context;
+  private final Subscribers subscribers;
   private final List<String> services;
-  private final ReplyTokens tokens;
   private final Map<String, Served> served = new HashMap<>();
 
   /** The calls of other peers that wait for a client's reply, by their reply subjects. */
@@ -39,10 +43,10 @@ final class ServedSubjects {
 
   private record Served(Registration registration, Set<Subscriber> subscribers) {}
 
-  ServedSubjects(Gateway gateway, List<String> services, ReplyTokens tokens) {
-    this.gateway = gateway;
+  ServedSubjects(Context context, Subscribers subscribers, List<String> services) {
+    this.context = context;
+    this.subscribers = subscribers;
     this.services = services;
-    this.tokens = tokens;
   }
 
   /** Returns whether the gateway's options name a subject as one for requests. */
@@ -71,16 +75,11 @@ final class ServedSubjects {
     List<String> subjects =
         Stream.concat(services.stream(), Stream.of(pattern).filter(this::isService))
             .filter(
-                subject ->
-                    RequestRouter.NAME.matcher(subject).matches()
-                        && Subjects.matches(pattern, subject))
+                subject -> NAME.matcher(subject).matches() && Subjects.matches(pattern, subject))
             .filter(
                 subject ->
-                    gateway.names.addressOf(subject).topic().equals(subscriber.address.topic()))
-            .filter(
-                subject ->
-                    gateway.access.allows(
-                        subscriber.client.service(), new Permission(Right.SERVE, subject)))
+                    context.names.addressOf(subject).topic().equals(subscriber.address.topic()))
+            .filter(subject -> subscriber.client.may(new Permission(Right.SERVE, subject)))
             .distinct()
             .toList();
     subscriber.served = subjects;
@@ -90,7 +89,7 @@ final class ServedSubjects {
 
   private Served serve(String subject) {
     return new Served(
-        gateway
+        context
             .bus
             .requests(subject, Codec.bytes(), Codec.bytes())
             .respond(call -> respond(subject, call)),
@@ -124,10 +123,10 @@ final class ServedSubjects {
     var reply = new CompletableFuture<Bytes>();
     HeaderBlock headers = new HeaderMapping("", call.headers()).toBlock(call.service());
     call.onCancelled(() -> reply.cancel(false));
-    gateway.execute(() -> forward(subject, call.value(), headers, reply));
+    context.execute(() -> forward(subject, call.value(), headers, reply));
     try {
       return reply.get(
-          call.remaining().orElse(RequestRouter.TIMEOUT).toMillis(), TimeUnit.MILLISECONDS);
+          call.remaining().orElse(OpenRequests.TIMEOUT).toMillis(), TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {
       throw (CallException) Objects.requireNonNull(e.getCause());
     } catch (TimeoutException | CancellationException e) {
@@ -139,14 +138,11 @@ final class ServedSubjects {
 
   private void forward(
       String subject, Bytes payload, HeaderBlock headers, CompletableFuture<Bytes> reply) {
-    String token = tokens.newToken();
+    String token = context.tokens.newToken();
     calls.put(token, reply);
-    gateway.after(reply, (response, failure) -> calls.remove(token));
+    context.after(reply, (response, failure) -> calls.remove(token));
     var request = new Command.Publish(subject, token, Bytes.EMPTY, payload);
-    if (gateway
-        .requests
-        .deliver(gateway.requests.respondersOf(subject), request, headers, null)
-        .isEmpty()) {
+    if (subscribers.deliver(subscribers.respondersOf(subject), request, headers, null).isEmpty()) {
       reply.completeExceptionally(
           new CallException(CallException.Code.UNAVAILABLE, "the NATS client has gone"));
     }

@@ -24,8 +24,8 @@ final class ServiceTrustManager implements X509TrustManager {
     try {
       var unused = trust.serviceOf(List.of(chain));
     } catch (MalformedException e) {
-      if (refusalLog.record(1, Gateway.nowMs()) > 0) {
-        Gateway.LOG.warn(
+      if (refusalLog.record(1, Context.nowMs()) > 0) {
+        Context.LOG.warn(
             "refused the certificate of a client: {}",
             Printable.replaceControls(String.valueOf(e.getMessage()), '?'));
       }

@@ -9,25 +9,12 @@ import io.kaiku.nats.core.Command;
 import io.kaiku.nats.core.HeaderBlock;
 import io.kaiku.streams.bus.DurableTopic;
 import io.kaiku.streams.bus.Message;
-import io.kaiku.streams.bus.Start;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Base64;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Predicate;
 
 /** Gets single messages of a stream or a bucket. Its methods block. */
-final class StoredMessages {
-  private final StreamApi streams;
-  private final BucketApi buckets;
-
-  StoredMessages(StreamApi streams, BucketApi buckets) {
-    this.streams = streams;
-    this.buckets = buckets;
-  }
-
+record StoredMessages(StreamApi streams, BucketApi buckets) {
   ObjectNode get(Client client, String stream, ObjectNode request) {
     Message<Bytes> event = read(client, stream, request);
     ClientMessage message = ConvertedEvent.of(event).message();
@@ -82,7 +69,7 @@ final class StoredMessages {
   private Message<Bytes> read(Client client, String stream, ObjectNode request) {
     StreamConfig found = streams.known(stream);
     String topic = found.topic;
-    streams.require(client, new Permission(Right.SUBSCRIBE, topic));
+    client.require(new Permission(Right.SUBSCRIBE, topic));
     if (found.isBucket()) {
       return buckets.get(found, request).orElseThrow(StoredMessages::absent);
     }
@@ -94,59 +81,9 @@ final class StoredMessages {
     if (sequence <= found.purged() || sequence > streams.sequencesOf(found).last()) {
       throw absent();
     }
-    return find(log, sequence, event -> true)
+    return Replays.find(log, sequence, event -> true)
         .filter(event -> event.offset() == sequence)
         .orElseThrow(StoredMessages::absent);
-  }
-
-  /** Reads an inclusive range of sequences, and returns how many have a message. */
-  static long count(DurableTopic<Bytes> log, long first, long last) {
-    return count(log, first, last, subject -> true, Long.MAX_VALUE);
-  }
-
-  /** Counts only some subjects. Beyond {@code maxBytes}, each further sequence counts unread. */
-  static long count(
-      DurableTopic<Bytes> log, long first, long last, Predicate<String> subjects, long maxBytes) {
-    var seen = new AtomicLong();
-    var bytes = new AtomicLong();
-    Optional<Message<Bytes>> end =
-        find(
-            log,
-            first,
-            event -> {
-              if (event.offset() <= last && subjects.test(ConvertedEvent.subjectOf(event))) {
-                seen.incrementAndGet();
-              }
-              return event.offset() >= last || bytes.addAndGet(event.value().size()) > maxBytes;
-            });
-    return seen.get() + end.map(event -> Math.max(0, last - event.offset())).orElse(0L);
-  }
-
-  /** Reads from a sequence on, and returns the first message that meets a condition. */
-  static Optional<Message<Bytes>> find(
-      DurableTopic<Bytes> log, long sequence, Predicate<Message<Bytes>> condition) {
-    var first = new CompletableFuture<Optional<Message<Bytes>>>();
-    CompletableFuture<?> replay =
-        log.replay(Start.atOffset(sequence))
-            .onMissed(count -> {})
-            .forEach(
-                event -> {
-                  if (!first.isDone() && condition.test(event)) {
-                    first.complete(Optional.of(event));
-                  }
-                })
-            .toCompletableFuture();
-    var unused =
-        replay.handle(
-            (done, failure) ->
-                failure == null
-                    ? first.complete(Optional.empty())
-                    : first.completeExceptionally(failure));
-    try {
-      return Gateway.await(first);
-    } finally {
-      replay.cancel(false);
-    }
   }
 
   private static ApiError absent() {

@@ -22,13 +22,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** Finds and describes streams, which are ordered topics. Its methods block. */
-final class StreamApi {
+record StreamApi(Context context, Topics topics, RunningConsumers running) {
   private static final int PAGE_SIZE = 256;
-  private final Gateway gateway;
-
-  StreamApi(Gateway gateway) {
-    this.gateway = gateway;
-  }
 
   /** Throws {@link ApiError} for the stream of an object store. */
   static void refuseObjectStore(String stream) {
@@ -37,36 +32,23 @@ final class StreamApi {
     }
   }
 
-  /**
-   * Throws {@link ApiError}, which names {@code first}, if a client has none of the permissions.
-   */
-  void require(Client client, Permission first, Permission... others) {
-    if (Stream.of(others).noneMatch(other -> gateway.access.allows(client.service(), other))) {
-      String denial = gateway.access.denial(client.service(), first);
-      if (denial != null) {
-        throw ApiError.denied(denial);
-      }
-    }
-  }
-
   /** Throws {@link ApiError} unless a client may see the status of a topic. */
   void requireReader(Client client, String topic) {
-    require(client, new Permission(Right.SUBSCRIBE, topic), new Permission(Right.MANAGE, topic));
+    client.require(new Permission(Right.SUBSCRIBE, topic), new Permission(Right.MANAGE, topic));
   }
 
   private boolean isVisible(Client client, String topic) {
-    return seesState(client, topic)
-        || gateway.access.allows(client.service(), new Permission(Right.PUBLISH, topic));
+    return seesState(client, topic) || client.may(new Permission(Right.PUBLISH, topic));
   }
 
   boolean seesState(Client client, String topic) {
     return Stream.of(Right.SUBSCRIBE, Right.MANAGE)
-        .anyMatch(right -> gateway.access.allows(client.service(), new Permission(right, topic)));
+        .anyMatch(right -> client.may(new Permission(right, topic)));
   }
 
   /** Returns a stream, without asking the keepers if it is known. */
   StreamConfig known(String stream) {
-    StreamConfig known = gateway.topics.called(stream);
+    StreamConfig known = topics.called(stream);
     return known != null ? known : find(stream);
   }
 
@@ -79,18 +61,18 @@ final class StreamApi {
       throw ApiError.invalid("the name of the stream is invalid");
     }
     String table = BucketConfig.tableOf(stream);
-    return (table.isEmpty() ? Optional.<StreamConfig>empty() : gateway.topics.find(table))
+    return (table.isEmpty() ? Optional.<StreamConfig>empty() : topics.find(table))
         .filter(StreamConfig::isBucket)
         .or(
             () ->
-                gateway.names.topicsOf(stream).stream()
-                    .flatMap(topic -> gateway.topics.find(topic).stream())
+                context.names.topicsOf(stream).stream()
+                    .flatMap(topic -> topics.find(topic).stream())
                     .filter(found -> found.isCalled(stream))
                     .findFirst());
   }
 
   DurableTopic<Bytes> durable(String topic) {
-    return gateway.call(() -> gateway.topics.get(topic).durable());
+    return context.call(() -> topics.get(topic).durable());
   }
 
   ObjectNode account(Client client) {
@@ -108,7 +90,7 @@ final class StreamApi {
 
   private List<StreamConfig> visible(Client client, JsonNode request) {
     String subject = ApiFields.LIST.check(request).path("subject").asText("");
-    return gateway.topics.list().stream()
+    return topics.list().stream()
         .filter(stream -> subject.isEmpty() || stream.overlaps(subject))
         .filter(stream -> isVisible(client, stream.topic))
         .sorted(Comparator.comparing(stream -> stream.name))
@@ -138,9 +120,9 @@ final class StreamApi {
     names.stream()
         .skip(offset)
         .limit(PAGE_SIZE)
-        .map(name -> Gateway.inBackground(() -> describer.apply(name)))
+        .map(name -> Context.inBackground(() -> describer.apply(name)))
         .toList()
-        .forEach(entry -> entries.add(Gateway.await(entry)));
+        .forEach(entry -> entries.add(Context.await(entry)));
     return response;
   }
 
@@ -171,9 +153,8 @@ final class StreamApi {
                 Sequences.of(status, stream.purged()),
                 stream.purged(),
                 SubscriptionState.of(status).size());
-    if (stream.isBucket()
-        && gateway.access.allows(client.service(), new Permission(Right.SUBSCRIBE, topic))) {
-      DurableMessage.TableExtent extent = gateway.jetStream.buckets.extentOf(topic);
+    if (stream.isBucket() && client.may(new Permission(Right.SUBSCRIBE, topic))) {
+      DurableMessage.TableExtent extent = extentOf(topic);
       state
           .put("messages", extent.keys())
           .put("num_subjects", extent.keys())
@@ -184,20 +165,14 @@ final class StreamApi {
 
   /** Returns the reports of a topic's keepers, which reflect this gateway's acknowledgements. */
   Inspection.Reports inspect(String topic) {
-    StreamConfig stream = gateway.topics.known(topic);
+    StreamConfig stream = topics.known(topic);
     if (stream != null && stream.trimming().removesFinished()) {
-      gateway.jetStream.consumers.commit(key -> key.topic().equals(topic));
+      running.commit(key -> key.topic().equals(topic));
     }
     try {
-      return Gateway.await(
-          gateway
-              .bus
-              .peer()
-              .runtime()
-              .durableModule()
-              .inspect(topic, new Inspection.Request(false)));
+      return Context.await(context.durable.inspect(topic, new Inspection.Request(false)));
     } catch (DurableFailure e) {
-      if (gateway.topics.find(topic).isEmpty()) {
+      if (topics.find(topic).isEmpty()) {
         throw Causes.attach(ApiError.noStream(), e);
       }
       throw e;
@@ -206,6 +181,11 @@ final class StreamApi {
 
   Sequences sequencesOf(StreamConfig stream) {
     return Sequences.of(inspect(stream.topic), stream.purged());
+  }
+
+  /** Returns the size of a table. It blocks. */
+  DurableMessage.TableExtent extentOf(String table) {
+    return Context.await(context.durable.tables().get(table, "", false)).table();
   }
 
   private static ObjectNode stateOf(Sequences sequences, long purged, int consumers) {

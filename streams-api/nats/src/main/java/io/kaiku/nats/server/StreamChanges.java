@@ -1,11 +1,11 @@
 package io.kaiku.nats.server;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kaiku.durable.actor.CatalogueClient;
 import io.kaiku.durable.actor.DurableFailure;
 import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
@@ -18,23 +18,18 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** Creates, updates and deletes streams. Its methods block. */
-final class StreamChanges {
-  private final Gateway gateway;
-  private final StreamApi streams;
-  private final CatalogueClient catalogue;
-
-  StreamChanges(Gateway gateway, StreamApi streams) {
-    this.gateway = gateway;
-    this.streams = streams;
-    this.catalogue = gateway.bus.peer().runtime().durableModule().catalogue();
-  }
-
+record StreamChanges(
+    Context context,
+    Topics topics,
+    StreamApi streams,
+    BucketApi buckets,
+    ConsumerDeletions deletions) {
   ObjectNode create(Client client, String name, ObjectNode config) {
     check(name, config);
     StreamConfig stream =
         streams
             .lookUp(name)
-            .map(this::liftImposedAge)
+            .map(topics::liftImposedAge)
             .orElseGet(() -> declare(client, name, config));
     TopicSpec spec = stream.entry.spec();
     TopicSpec wanted = StreamLimits.updated(config, spec);
@@ -49,51 +44,39 @@ final class StreamChanges {
       throw new ApiError(400, 10_058, "stream name already in use with a different configuration");
     }
     if (endsDefaultAge) {
-      streams.require(client, new Permission(Right.MANAGE, stream.topic));
-      stream = apply(stream, entry -> entry.with(StreamLimits.withoutAge(entry.spec())));
+      client.require(new Permission(Right.MANAGE, stream.topic));
+      stream = topics.change(stream, entry -> entry.with(StreamLimits.withoutAge(entry.spec())));
     }
     return confirm(client, name, stream, config);
   }
 
-  /** Removes an age limit that the client of a stream has not requested, and returns the stream. */
-  StreamConfig liftImposedAge(StreamConfig stream) {
-    if (!stream.hasImposedAge()) {
-      return stream;
-    }
-    UnaryOperator<TopicEntry> change =
-        entry -> {
-          var current = new StreamConfig(entry, gateway.names);
-          return current.hasImposedAge()
-              ? entry.with(StreamLimits.withoutAge(entry.spec()).with(current.optionsWithoutAge()))
-              : entry;
-        };
-    return apply(stream, change);
-  }
-
   private StreamConfig declare(Client client, String name, ObjectNode config) {
-    List<String> subjectTopics = StreamConfig.topicsIn(config, gateway.names);
+    List<String> subjectTopics = StreamConfig.topicsIn(config, context.names);
     boolean isBucket = BucketConfig.isBucket(name, config);
     String topic =
         isBucket
             ? BucketConfig.tableOf(name)
-            : gateway.names.topicsOf(name).stream()
+            : context.names.topicsOf(name).stream()
                 .filter(one -> subjectTopics.isEmpty() || subjectTopics.contains(one))
-                .filter(one -> gateway.topics.find(one).isEmpty())
+                .filter(one -> topics.find(one).isEmpty())
                 .findFirst()
                 .orElse(name);
     TopicSpec.Options options =
-        StreamConfig.optionsOf(name, topic, config, Instant.now().toString(), gateway.names);
+        StreamConfig.optionsOf(name, topic, config, Instant.now().toString(), context.names);
     requireRights(client, Right.CREATE, topic, options);
-    requireKind(topic, gateway.topics.known(topic), isBucket);
+    requireKind(topic, topics.known(topic), isBucket);
     requireFreeSubjects(topic, config);
     TopicEntry entry =
-        Gateway.await(
-                catalogue.declare(
-                    topic,
-                    defaults -> StreamLimits.created(config, defaults, isBucket).with(options),
-                    List.of()))
+        Context.await(
+                context
+                    .durable
+                    .catalogue()
+                    .declare(
+                        topic,
+                        defaults -> StreamLimits.created(config, defaults, isBucket).with(options),
+                        List.of()))
             .orElseThrow(() -> ApiError.needsTopicOrder(topic));
-    StreamConfig stream = announce(entry);
+    StreamConfig stream = topics.onChanged(entry);
     requireKind(topic, stream, isBucket);
     if (!stream.isConfigured() && !stream.meets(options)) {
       throw ApiError.invalid(
@@ -164,26 +147,16 @@ final class StreamChanges {
         entry ->
             entry.with(
                 StreamLimits.updated(config, entry.spec()).with(options).replacing(entry.spec()));
-    return apply(stream, change);
-  }
-
-  private StreamConfig apply(StreamConfig stream, UnaryOperator<TopicEntry> change) {
-    return announce(Gateway.await(catalogue.change(stream.topic, change, false, progress -> {})));
-  }
-
-  private StreamConfig announce(TopicEntry changed) {
-    StreamConfig stream = gateway.topics.onChanged(changed);
-    gateway.links.announce(changed.name(), "");
-    return stream;
+    return topics.change(stream, change);
   }
 
   ObjectNode purge(Client client, String name, ObjectNode request) {
     StreamConfig stream = streams.find(name);
     if (stream.isBucket()) {
-      return gateway.jetStream.buckets.purge(client, stream, request);
+      return buckets.purge(client, stream, request);
     }
     ApiFields.PURGE.check(request);
-    streams.require(client, new Permission(Right.MANAGE, stream.topic));
+    client.require(new Permission(Right.MANAGE, stream.topic));
     long before = Json.positive(request, "seq");
     long kept = Json.positive(request, "keep");
     if (stream.isSet("deny_purge")) {
@@ -204,13 +177,13 @@ final class StreamChanges {
             sequences.report().getHeld(),
             sequences.duplicates().eventsIn(sequences.first(), offset));
     if (count > 0 && offset < sequences.last() && stream.trimming().removesFinished()) {
-      count = StoredMessages.count(streams.durable(stream.topic), sequences.first(), offset);
+      count = Replays.count(streams.durable(stream.topic), sequences.first(), offset);
     }
     if (count > 0) {
       var options = new TopicSpec.Options("", List.of(), offset);
       UnaryOperator<TopicEntry> change =
           entry -> entry.with(entry.spec().with(options).replacing(entry.spec()));
-      var unused = apply(stream, change);
+      var unused = topics.change(stream, change);
     }
     return Json.object().put("success", true).put("purged", count);
   }
@@ -231,11 +204,11 @@ final class StreamChanges {
     long from = Math.max(sequences.first(), unclear.first());
     long to = Math.min(sequences.last(), unclear.last());
     DurableTopic<Bytes> topic = streams.durable(stream.topic);
-    long surplus = StoredMessages.count(topic, from, to) + sequences.countAfter(to) - messages;
+    long surplus = Replays.count(topic, from, to) + sequences.countAfter(to) - messages;
     var seen = new AtomicLong();
     return surplus <= 0
         ? from - 1
-        : StoredMessages.find(topic, from, event -> seen.incrementAndGet() == surplus)
+        : Replays.find(topic, from, event -> seen.incrementAndGet() == surplus)
             // A purge or an expiry between the two readings would otherwise move the result.
             .filter(event -> streams.sequencesOf(stream).first() <= from)
             .map(Message::offset)
@@ -244,19 +217,36 @@ final class StreamChanges {
 
   ObjectNode delete(Client client, String name) {
     String topic = streams.find(name).topic;
-    streams.require(client, new Permission(Right.MANAGE, topic));
-    gateway.jetStream.consumers.delete(
-        key -> key.topic().equals(topic), () -> gateway.bus.catalogue().delete(topic));
-    gateway.topics.onDeleted(topic);
-    gateway.links.announce(topic, "");
+    client.require(new Permission(Right.MANAGE, topic));
+    deletions.delete(key -> key.topic().equals(topic), () -> context.bus.catalogue().delete(topic));
+    topics.onDeleted(topic);
+
     return Json.object().put("success", true);
   }
 
   private static void check(String name, ObjectNode config) {
     if (BucketConfig.isBucket(name, config)) {
-      BucketConfig.check(name, config);
+      checkBucket(name, config);
     } else {
       var unused = StreamLimits.trimmingOf(ApiFields.STREAM.check(config));
+    }
+  }
+
+  /** Throws {@link ApiError} unless a table can do what a configuration asks for. */
+  private static void checkBucket(String stream, ObjectNode config) {
+    ApiFields.BUCKET.check(config);
+    String subject = BucketConfig.subjectOf(BucketConfig.tableOf(stream), ">");
+    if (Json.positive(config, "max_msgs_per_subject") > 1) {
+      throw ApiError.unsupported("a bucket with a history of more than one value");
+    } else if (!StreamConfig.subjectsOf(config, "").equals(List.of(subject))) {
+      throw ApiError.unsupported("a bucket with other subjects than " + subject);
+    } else if (!StreamLimits.trimmingOf(config).equals(Trimming.NONE)) {
+      throw ApiError.unsupported("a bucket with max_msgs, or another retention than limits");
+    } else if (Json.positive(config, "max_bytes") > 0
+        && !config.path("discard").asText().equals("new")) {
+      throw ApiError.unsupported("a bucket that discards old values for its max_bytes");
+    } else if (Json.number(config, "max_age") < 0) {
+      throw ApiError.invalid("max_age must not be negative");
     }
   }
 
@@ -266,19 +256,17 @@ final class StreamChanges {
         stream.topic,
         stream.withImpliedSubjects(config),
         stream.created(),
-        gateway.names);
+        context.names);
   }
 
   private void requireRights(Client client, Right right, String topic, TopicSpec.Options options) {
-    streams.require(client, new Permission(right, topic));
-    options
-        .sources()
-        .forEach(source -> streams.require(client, new Permission(Right.MANAGE, source)));
+    client.require(new Permission(right, topic));
+    options.sources().forEach(source -> client.require(new Permission(Right.MANAGE, source)));
   }
 
   private void requireFreeSubjects(String topic, ObjectNode config) {
     List<String> subjects = StreamConfig.subjectsOf(config, topic);
-    for (StreamConfig other : gateway.topics.list()) {
+    for (StreamConfig other : topics.list()) {
       if (!other.topic.equals(topic) && subjects.stream().anyMatch(other::overlaps)) {
         throw new ApiError(400, 10_065, "subjects overlap with an existing stream");
       }

@@ -102,8 +102,8 @@ final class StreamConfig {
     List<String> subjects = request.path("subjects").valueStream().map(JsonNode::asText).toList();
     for (String subject : subjects) {
       if (!Subjects.isPattern(subject)
-          || RequestRouter.isInbox(subject)
-          || (JetStream.owns(subject) && !subject.startsWith(BucketConfig.SUBJECT_PREFIX))) {
+          || Subjects.isInbox(subject)
+          || (Subjects.isReserved(subject) && !subject.startsWith(BucketConfig.SUBJECT_PREFIX))) {
         throw new ApiError(400, 10_052, "a stream cannot have the subject " + subject);
       } else if (Subjects.hasWildcard(names.addressOf(subject).topic())) {
         throw ApiError.unsupported("a wildcard as the first token of a stream's subject");

@@ -53,7 +53,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   /** How soon it follows a configuration that was changed at another gateway. */
   private static final long REPORT_MS = 10_000;
 
-  private final ConsumerApi api;
+  private final StoredSubscriptions subscriptions;
   private final DurableConsumer member;
 
   /** The configuration whose limits the member has, which cannot change. */
@@ -68,7 +68,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   private Predicate<String> subjects;
 
   private boolean isSelective;
-  private long startMs = Gateway.nowMs();
+  private long startMs = Context.nowMs();
   private boolean isPaused;
   private boolean hasLeft;
 
@@ -107,35 +107,35 @@ final class SubscribedConsumer extends JetStreamConsumer {
   private final class Handler implements AcknowledgingHandler<Bytes>, GatewayHandler {
     @Override
     public void on(AcknowledgeableMessage<Bytes> message) {
-      gateway.execute(() -> onMessage(message));
+      context.execute(() -> onMessage(message));
     }
   }
 
   SubscribedConsumer(
-      Gateway gateway,
-      ConsumerApi api,
-      Consumers.Key key,
+      Context context,
+      StoredSubscriptions subscriptions,
+      Host host,
       String stream,
-      ConsumerApi.Durable found) {
-    super(gateway, key, stream, found.config());
+      StoredConsumer found) {
+    super(context, subscriptions.topics(), host, found.key(), stream, found.config());
     if (trimming().isWorkQueue()
         && !found.definition().options().text().isEmpty()
         && !found
             .definition()
             .subjects()
-            .equals(config.subjectsIn(found.stream(), gateway.names))) {
+            .equals(config.subjectsIn(found.stream(), context.names))) {
       throw ApiError.invalid(
           "a gateway of release 1.2 has created this consumer of a work queue; update the"
               + " consumer");
     }
-    this.api = api;
+    this.subscriptions = subscriptions;
     this.commits =
         new Commits(
-            gateway,
+            context,
             () ->
                 hasEnded()
                     ? CompletableFuture.failedFuture(new CancellationException())
-                    : api.commit(key));
+                    : context.durable.commit(key.topic(), key.name()));
     this.initial = config;
     this.isBeforeStart =
         found.definition().generation().changes() == 1 && config.startsAfter(found.floor() + 1);
@@ -152,9 +152,9 @@ final class SubscribedConsumer extends JetStreamConsumer {
             .consumer(key.name())
             .retry(config.maxAttempts(), Duration.ZERO)
             .maxUnacknowledged(config.maxAckPending())
-            .onMissed(count -> gateway.execute(() -> onMissed(count)))
+            .onMissed(count -> context.execute(() -> onMissed(count)))
             .startAcknowledging(new Handler());
-    gateway.after(
+    context.after(
         member.ended(),
         (done, failure) -> {
           if (!hasLeft) {
@@ -180,8 +180,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
       message.release();
     } else if (!subjects.test(message.subject())) {
       // Either the member or the configuration has yet to follow a change of the filter.
-      gateway.schedule(RECENT_MS, message::release);
-      if (Gateway.nowMs() - reportedMs >= RECENT_MS) {
+      context.schedule(RECENT_MS, message::release);
+      if (Context.nowMs() - reportedMs >= RECENT_MS) {
         var unused = refresh(false);
       }
     } else if (!config.accepts(ConvertedEvent.subjectOf(message))
@@ -189,7 +189,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
         || (deliveries.isAcknowledged(message) && trimming().isWorkQueue())) {
       message.acknowledge();
     } else {
-      held.add(new Held(message, Gateway.nowMs()));
+      held.add(new Held(message, Context.nowMs()));
       wake();
     }
   }
@@ -223,8 +223,8 @@ final class SubscribedConsumer extends JetStreamConsumer {
     } else if (undelivered <= 1
         && known.ownsAll()
         && !known.hasReadAll()
-        && Gateway.nowMs() - held.getFirst().sinceMs < END_MS) {
-      gateway.schedule(END_MS / 20, this::wake);
+        && Context.nowMs() - held.getFirst().sinceMs < END_MS) {
+      context.schedule(END_MS / 20, this::wake);
       return null;
     }
     return held.getFirst().message;
@@ -237,11 +237,15 @@ final class SubscribedConsumer extends JetStreamConsumer {
 
   private Outlook outlook() {
     if (outlook == null) {
-      outlook = api.outlookOf(key);
+      outlook = currentOutlook();
       undelivered =
           Math.max(held.size(), outlook.waiting() + outlook.running() - deliveries.size());
     }
     return outlook;
+  }
+
+  private Outlook currentOutlook() {
+    return context.durable.outlookOf(key.topic(), key.name());
   }
 
   /** Programs stop at 0, so it says that only if it is certain. */
@@ -274,7 +278,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
   boolean settle(AckSubject subject, String body) {
     boolean isApplied = deliveries.settle(subject, body, config);
     if (deliveries.hasLate() && !isApplied) {
-      usedMs = Gateway.nowMs(); // The acknowledgement waits for its event.
+      usedMs = Context.nowMs(); // The acknowledgement waits for its event.
     }
     if (!isApplied || isDraining || isLimited) {
       wake();
@@ -309,7 +313,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     } else if (config.isPush() || pulls.size() == 0) {
       return PullQueue.Supply.DRAINED;
     }
-    Outlook known = api.outlookOf(key);
+    Outlook known = currentOutlook();
     if (known.running() > deliveries.size() || (!known.ownsAll() && nowMs - startMs < START_MS)) {
       return PullQueue.Supply.EXPECTED;
     } else if (known.waiting() > 0) {
@@ -339,7 +343,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     sweptMs = nowMs;
     if (knownPurged < purged()) {
       knownPurged = purged();
-      gateway.schedule(PURGE_MS, this::dropPurgedFailures);
+      context.schedule(PURGE_MS, this::dropPurgedFailures);
     }
     if (!held.isEmpty() && nowMs - held.getFirst().sinceMs >= MAX_HOLD_MS) {
       releaseHeld();
@@ -355,7 +359,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     if (isPaused != (nowMs - usedMs >= IDLE_MS)) {
       isPaused = !isPaused;
       startMs = nowMs;
-      api.pause(key, isPaused);
+      context.durable.pause(key.topic(), key.name(), isPaused);
       releaseHeld();
     }
     if (nowMs - reportedMs >= REPORT_MS) {
@@ -367,18 +371,18 @@ final class SubscribedConsumer extends JetStreamConsumer {
    * A purged message would keep its place until its next attempt. A new member does not read it.
    */
   private void dropPurgedFailures() {
-    if (!hasEnded() && api.outlookOf(key).failed() > 0) {
+    if (!hasEnded() && currentOutlook().failed() > 0) {
       end(PULL_AGAIN);
     }
   }
 
   /** Asks the keepers for the subscription, and ends if that is gone or the member has failed. */
   CompletionStage<?> refresh(boolean hasFailed) {
-    reportedMs = Gateway.nowMs();
+    reportedMs = Context.nowMs();
     if (hasEnded()) {
       return stopped;
     }
-    return Gateway.inBackground(() -> api.load(key))
+    return Context.inBackground(() -> subscriptions.load(key))
         .handleAsync(
             (found, failure) -> {
               if (failure != null && ApiError.of(ApiStages.cause(failure)).isNotFound()) {
@@ -390,19 +394,19 @@ final class SubscribedConsumer extends JetStreamConsumer {
               }
               return true;
             },
-            gateway::execute);
+            context::execute);
   }
 
   /**
    * Applies a status report of the keepers. A change of the configuration leaves the open
    * deliveries and their deadlines, because programs declare their consumers at each start.
    */
-  void onReport(ConsumerApi.Durable found) {
+  void onReport(StoredConsumer found) {
     lastOffset = Math.max(lastOffset, found.sequences().last());
     duplicates = found.sequences().duplicates();
     isBeforeStart &= config.startsAfter(found.floor() + 1);
     lag = found.lag();
-    lagMs = Gateway.nowMs();
+    lagMs = Context.nowMs();
     wake();
     deliveries.open.keySet().removeIf(id -> id.sequence() > 0 && id.sequence() <= found.floor());
     Definition definition = found.definition();
@@ -432,7 +436,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
         pulls.endAll(
             PULL_AGAIN); // Its subscribers are bound again, with the new subject and heartbeat.
       }
-      gateway.jetStream.consumers.pushes.put(key, stream, config);
+      host.onReconfigured(this);
     }
   }
 
@@ -442,7 +446,7 @@ final class SubscribedConsumer extends JetStreamConsumer {
     int waiting = (int) held.stream().filter(one -> one.message.attempt() > 1).count();
     return progress(
         deliveries.open.isEmpty() ? Long.MAX_VALUE : deliveries.open.firstEntry().getValue(),
-        deliveries.size() + waiting + api.outlookOf(key).failed(),
+        deliveries.size() + waiting + currentOutlook().failed(),
         deliveries.redelivered(),
         held.size());
   }

@@ -12,6 +12,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** One subscription of a client, with what it may receive. */
 final class Subscriber {
@@ -49,6 +50,16 @@ final class Subscriber {
     return isQueued()
         ? Permission.consume(address.topic(), interest.queue())
         : new Permission(Right.SUBSCRIBE, address.topic());
+  }
+
+  /** Ends it, and reports that to its client. */
+  void refuse(@Nullable String reason) {
+    client.context.report(
+        "subscription.refused",
+        1,
+        () ->
+            "refused the subscription of " + client + " to " + interest.pattern() + ": " + reason);
+    client.session.refuse(interest, String.valueOf(reason));
   }
 
   /** Sends a message, and returns false if it takes no more. */

@@ -15,7 +15,6 @@ import java.util.TreeMap;
  * @param floor an offset up to which all its events are finished
  */
 record SubscriptionState(String name, long tag, int members, long idleMs, long lag, long floor) {
-
   /** Returns the states by their names. */
   static Map<String, SubscriptionState> of(Inspection.Reports result) {
     List<Wire.Report> reports =

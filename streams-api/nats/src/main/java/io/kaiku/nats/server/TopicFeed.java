@@ -2,6 +2,7 @@ package io.kaiku.nats.server;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.KaikuException;
+import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.bus.Message;
 import io.kaiku.streams.bus.MessageHandler;
 import io.kaiku.streams.internal.spi.OwnEventFilter;
@@ -23,7 +24,9 @@ final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
 
   private static final int EVENT_OVERHEAD_BYTES = 512;
 
-  private final Gateway gateway;
+  private final Context context;
+  private final Subscribers all;
+  private final RequestRouter requests;
   private final Set<Subscriber> subscribers = new LinkedHashSet<>();
   private final Semaphore room = new Semaphore(MAX_QUEUED_BYTES);
   private final Subscription subscription;
@@ -57,16 +60,15 @@ final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
   }
 
   /** Subscribes, or throws {@link KaikuException}. */
-  TopicFeed(Gateway gateway, String topic) {
-    this.gateway = gateway;
+  TopicFeed(Context context, Subscribers all, RequestRouter requests, EventTopic<Bytes> topic) {
+    this.context = context;
+    this.all = all;
+    this.requests = requests;
     this.subscription =
-        gateway
-            .topics
-            .get(topic)
-            .live
+        topic
             .consumer()
             .onMissed(
-                count -> gateway.execute(() -> subscribers.forEach(one -> one.missed += count)))
+                count -> context.execute(() -> subscribers.forEach(one -> one.missed += count)))
             .start(this);
   }
 
@@ -88,20 +90,20 @@ final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
   /** Returns whether the gateway has already given an own event to its subscribers. */
   @Override
   public boolean ignoresOwn(Map<String, String> headers) {
-    return headers.getOrDefault(HeaderMapping.GATEWAY, "").startsWith(gateway.id);
+    return headers.getOrDefault(HeaderMapping.GATEWAY, "").startsWith(context.id);
   }
 
   /** Runs on the subscription's thread. */
   @Override
   public void on(Message<Bytes> event) throws InterruptedException {
-    if (ignoresOwn(event.headers()) && event.from().equals(gateway.bus.id())) {
+    if (ignoresOwn(event.headers()) && event.from().equals(context.bus.id())) {
       return;
     }
     ConvertedEvent converted = convert(event);
     room.acquire(weightOf(converted));
     queued.add(converted);
     if (!isScheduled.get() && isScheduled.compareAndSet(false, true)) {
-      gateway.execute(this::deliver);
+      context.execute(this::deliver);
     }
   }
 
@@ -128,15 +130,13 @@ final class TopicFeed implements MessageHandler<Bytes>, OwnEventFilter {
     List<Subscriber> receivers = List.of();
     for (ConvertedEvent event = queued.poll(); event != null; event = queued.poll()) {
       weight += weightOf(event);
-      if (revision != gateway.subscribers.revision()
-          || !subject.equals(event.message().subject())) {
-        revision = gateway.subscribers.revision();
+      if (revision != all.revision || !subject.equals(event.message().subject())) {
+        revision = all.revision;
         subject = event.message().subject();
-        receivers =
-            gateway.subscribers.ofEvents(subject).stream().filter(subscribers::contains).toList();
+        receivers = all.ofEvents(subject).stream().filter(subscribers::contains).toList();
       }
       for (Subscriber receiver : receivers) {
-        event.sendTo(receiver);
+        requests.sendEvent(event, receiver);
       }
     }
     room.release(weight);

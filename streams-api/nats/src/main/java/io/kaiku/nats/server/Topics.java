@@ -1,7 +1,6 @@
 package io.kaiku.nats.server;
 
 import io.kaiku.durable.actor.DurableFailure;
-import io.kaiku.durable.actor.DurableModule;
 import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.TopicEntry;
 import io.kaiku.kernel.bytes.Bytes;
@@ -26,6 +25,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,8 +42,9 @@ final class Topics {
   /** The longest that a client's messages wait for keepers that may not concern them. */
   static final long MAX_WAIT_MS = 1_000;
 
-  private final Gateway gateway;
-  private final DurableModule module;
+  private final Context context;
+  private final Links links;
+  private final UnheardEvents unheardEvents;
   private final SequencedMap<String, Handle> handles = new LinkedHashMap<>(16, 0.75f, true);
 
   /**
@@ -59,7 +60,7 @@ final class Topics {
   private SubjectIndex<StreamConfig> bySubject = new SubjectIndex<>();
   private long indexed;
 
-  private long listedMs = Gateway.nowMs() - LIST_INTERVAL_MS;
+  private long listedMs = Context.nowMs() - LIST_INTERVAL_MS;
   private CompletableFuture<Boolean> listing = CompletableFuture.completedFuture(true);
 
   /** One topic. */
@@ -74,9 +75,9 @@ final class Topics {
     private final EventTopic<Bytes> topic;
 
     private Handle(String name) {
-      topic = gateway.bus.topic(name, Codec.bytes());
+      topic = context.bus.topic(name, Codec.bytes());
       live = topic.live();
-      unheard = gateway.unheard.new Hold(live);
+      unheard = unheardEvents.new Hold(live);
     }
 
     /** Returns whether the topic is durable. A gateway that has just connected must wait for it. */
@@ -100,9 +101,10 @@ final class Topics {
     }
   }
 
-  Topics(Gateway gateway) {
-    this.gateway = gateway;
-    this.module = gateway.bus.peer().runtime().durableModule();
+  Topics(Context context, Links links, UnheardEvents unheardEvents) {
+    this.context = context;
+    this.links = links;
+    this.unheardEvents = unheardEvents;
   }
 
   /** Returns a topic, or throws {@link KaikuException} if its name is invalid. */
@@ -129,10 +131,10 @@ final class Topics {
   /** Lists the ordered topics. The stage completes after {@link #MAX_WAIT_MS} at the latest. */
   CompletionStage<?> refresh() {
     if (listing.isDone()) {
-      long startMs = Gateway.nowMs();
+      long startMs = Context.nowMs();
       var done = new CompletableFuture<Boolean>();
       listing = done;
-      gateway.after(
+      context.after(
           listInBackground().orTimeout(MAX_WAIT_MS, TimeUnit.MILLISECONDS),
           (names, failure) -> {
             listedMs = startMs;
@@ -148,19 +150,19 @@ final class Topics {
       return refresh();
     }
     var done = new CompletableFuture<Boolean>();
-    gateway.after(
+    context.after(
         listing,
-        (value, failure) -> gateway.after(refresh(), (next, cause) -> done.complete(true)));
+        (value, failure) -> context.after(refresh(), (next, cause) -> done.complete(true)));
     return done;
   }
 
   /** Runs {@link #list}, and logs its failure. Thread-safe. */
   CompletableFuture<List<StreamConfig>> listInBackground() {
-    return Gateway.inBackground(() -> list().stream().map(this::liftImposedAge).toList())
+    return Context.inBackground(() -> list().stream().map(this::tryLiftImposedAge).toList())
         .whenComplete(
             (names, failure) -> {
               if (failure != null) {
-                gateway.report(
+                context.report(
                     "list.failed",
                     1,
                     () ->
@@ -172,11 +174,11 @@ final class Topics {
         .copy();
   }
 
-  private StreamConfig liftImposedAge(StreamConfig stream) {
+  private StreamConfig tryLiftImposedAge(StreamConfig stream) {
     try {
-      return stream.hasImposedAge() ? gateway.jetStream.changes.liftImposedAge(stream) : stream;
+      return liftImposedAge(stream);
     } catch (ApiError | DurableFailure e) {
-      gateway.report(
+      context.report(
           "upgrade.failed",
           1,
           () ->
@@ -188,23 +190,39 @@ final class Topics {
     }
   }
 
+  /** Removes an age limit that the client of a stream has not requested, and returns the stream. */
+  StreamConfig liftImposedAge(StreamConfig stream) {
+    if (!stream.hasImposedAge()) {
+      return stream;
+    }
+    UnaryOperator<TopicEntry> change =
+        entry -> {
+          var current = new StreamConfig(entry, context.names);
+          return current.hasImposedAge()
+              ? entry.with(StreamLimits.withoutAge(entry.spec()).with(current.optionsWithoutAge()))
+              : entry;
+        };
+    return change(stream, change);
+  }
+
   /** Returns the ordered topics that subjects can name. Any thread may call it, and it blocks. */
   List<StreamConfig> list() {
-    if (!module.catalogue().knowsCatalogue()) {
+    if (!context.durable.catalogue().knowsCatalogue()) {
       return List.of();
     }
     long startNanos = System.nanoTime();
     List<TopicEntry> entries =
-        Gateway.await(module.catalogue().list()).stream()
+        Context.await(context.durable.catalogue().list()).stream()
             .filter(
                 entry ->
-                    gateway.names.isReachable(entry.name()) && !module.isExternal(entry.name()))
+                    context.names.isReachable(entry.name())
+                        && !context.durable.isExternal(entry.name()))
             .toList();
     // A list lacks the topics of keepers that do not respond, so each absence is confirmed.
     Set<String> absent = new HashSet<>(ordered.keySet());
     entries.forEach(entry -> absent.remove(entry.name()));
     for (String name : absent) {
-      var unused = Gateway.inBackground(() -> find(name));
+      var unused = Context.inBackground(() -> find(name));
     }
     return entries.stream().map(entry -> record(entry, startNanos)).toList();
   }
@@ -215,21 +233,21 @@ final class Topics {
    * @throws ApiError if the topic has no single order, or no keeper responds
    */
   Optional<StreamConfig> find(String name) {
-    if (module.isExternal(name)) {
+    if (context.durable.isExternal(name)) {
       throw ApiError.needsTopicOrder(name);
-    } else if (!module.catalogue().knowsCatalogue() && !ordered.containsKey(name)) {
-      throw gateway.bus.isDurable(name)
+    } else if (!context.durable.catalogue().knowsCatalogue() && !ordered.containsKey(name)) {
+      throw context.bus.isDurable(name)
           ? ApiError.needsTopicOrder(name)
           : ApiError.unavailable("no keeper of ordered topics is known");
-    } else if (!module.catalogue().knowsUnannouncedTopics()
+    } else if (!context.durable.catalogue().knowsUnannouncedTopics()
         && !ordered.containsKey(name)
-        && !gateway.bus.isDurable(name)) {
+        && !context.bus.isDurable(name)) {
       return Optional.empty();
     }
     long startNanos = System.nanoTime();
     try {
       TopicEntry entry =
-          Gateway.await(module.catalogue().find(name))
+          Context.await(context.durable.catalogue().find(name))
               .orElseThrow(() -> ApiError.needsTopicOrder(name));
       return Optional.of(record(entry, startNanos));
     } catch (DurableFailure e) {
@@ -241,14 +259,29 @@ final class Topics {
     }
   }
 
-  /** Records a change that this gateway has made. Thread-safe. */
-  synchronized StreamConfig onChanged(TopicEntry entry) {
-    return record(entry, noteChange(entry.name()));
+  /** Changes the topic of a stream. The loop must not call this. */
+  StreamConfig change(StreamConfig stream, UnaryOperator<TopicEntry> change) {
+    return onChanged(
+        Context.await(
+            context.durable.catalogue().change(stream.topic, change, false, progress -> {})));
   }
 
-  /** Records a deletion that this gateway has made. Thread-safe. */
-  synchronized void onDeleted(String name) {
-    set(name, null, noteChange(name));
+  /** Records and announces a change that this gateway has made. The loop must not call this. */
+  StreamConfig onChanged(TopicEntry entry) {
+    StreamConfig stream;
+    synchronized (this) {
+      stream = record(entry, noteChange(entry.name()));
+    }
+    links.announce(entry.name(), "");
+    return stream;
+  }
+
+  /** Records and announces a deletion that this gateway has made. The loop must not call this. */
+  void onDeleted(String name) {
+    synchronized (this) {
+      set(name, null, noteChange(name));
+    }
+    links.announce(name, "");
   }
 
   private long noteChange(String name) {
@@ -263,7 +296,7 @@ final class Topics {
     if (known != null && known.entry.equals(entry)) {
       return known;
     }
-    var stream = new StreamConfig(entry, gateway.names);
+    var stream = new StreamConfig(entry, context.names);
     set(entry.name(), stream, readNanos);
     return stream;
   }
@@ -300,7 +333,7 @@ final class Topics {
     if (bucket != null && bucket.isBucket()) {
       return bucket;
     }
-    return gateway.names.topicsOf(stream).stream()
+    return context.names.topicsOf(stream).stream()
         .map(ordered::get)
         .filter(known -> known != null && known.isCalled(stream))
         .findFirst()
@@ -319,7 +352,7 @@ final class Topics {
         stream.subjects.forEach(pattern -> bySubject.add(pattern, stream));
       }
     }
-    String topic = gateway.names.addressOf(subject).topic();
+    String topic = context.names.addressOf(subject).topic();
     return bySubject.match(subject).stream()
         .distinct()
         .filter(

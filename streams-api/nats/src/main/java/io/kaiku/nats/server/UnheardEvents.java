@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * Holds the live events of topics to which only this gateway subscribes. Sealing them would take
@@ -24,7 +25,11 @@ final class UnheardEvents {
   /** A subscriber that is cut off can fetch events for a minute after their publication. */
   private static final long ABSENCE_MS = 120_000;
 
-  private final Gateway gateway;
+  private final Context context;
+
+  /** Whether the gateway itself subscribes to a topic on the bus. */
+  private final Predicate<String> isFed;
+
   private final Set<Hold> holding = new LinkedHashSet<>();
   private long bytes;
   private boolean isPolling;
@@ -44,19 +49,18 @@ final class UnheardEvents {
 
     Hold(EventTopic<Bytes> topic) {
       this.topic = topic;
-      this.audience = new Audience(gateway.bus.peer(), topic.name());
+      this.audience = new Audience(context.bus.peer(), topic.name());
     }
 
     /** Looks for subscribers. It must precede the events of each read from a client. */
     void check() {
-      checkedMs = Gateway.nowMs();
+      checkedMs = Context.nowMs();
       if (audience.mayBeRemote()) {
         heardUntilMs = checkedMs + ABSENCE_MS;
         publishAll();
       }
       boolean isHeard =
-          checkedMs < heardUntilMs
-              || audience.local() > (gateway.subscribers.feeds(topic.name()) ? 1 : 0);
+          checkedMs < heardUntilMs || audience.local() > (isFed.test(topic.name()) ? 1 : 0);
       maxEventBytes = isHeard ? -1 : audience.deferrableBytes();
       // A local subscriber gets no earlier events.
       while (!events.isEmpty() && (isHeard || checkedMs - events.getFirst().sinceMs >= HOLD_MS)) {
@@ -110,8 +114,9 @@ final class UnheardEvents {
     }
   }
 
-  UnheardEvents(Gateway gateway) {
-    this.gateway = gateway;
+  UnheardEvents(Context context, Predicate<String> isFed) {
+    this.context = context;
+    this.isFed = isFed;
   }
 
   private Hold largest() {
@@ -121,7 +126,7 @@ final class UnheardEvents {
   private void pollLater() {
     if (!isPolling) {
       isPolling = true;
-      gateway.schedule(POLL_MS, this::poll);
+      context.schedule(POLL_MS, this::poll);
     }
   }
 
