@@ -24,10 +24,7 @@
     <module>app</module>
     <module>lab</module>
     <module>dist</module>
-    <module>compat</module>
     <module>examples</module>
-    <module>interop</module>
-    <module>natlab</module>
     <module>architecture</module>
   </modules>
 
@@ -51,4 +48,22 @@
       </dependency>
     </dependencies>
   </dependencyManagement>
+
+  <profiles>
+    <!-- The suites that a script runs have only test sources. With -DskipTests, only -Psuites builds them. -->
+    <profile>
+      <id>suites</id>
+      <activation>
+        <property>
+          <name>skipTests</name>
+          <value>!true</value>
+        </property>
+      </activation>
+      <modules>
+        <module>compat</module>
+        <module>interop</module>
+        <module>natlab</module>
+      </modules>
+    </profile>
+  </profiles>
 </project>

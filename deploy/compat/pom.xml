@@ -13,6 +13,12 @@
   <name>Kaiku compatibility</name>
   <description>Checks the working tree against the newest release, and the stored data of all.</description>
 
+  <properties>
+    <maven.test.skip>false</maven.test.skip>
+    <!-- The JUnit tests need the test jars of other modules, which only the profile "checks" builds. -->
+    <uncompiled>**/*Test.java</uncompiled>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>
@@ -115,7 +121,6 @@
   </dependencies>
 
   <profiles>
-    <!-- With -DskipTests there is no test jar. -->
     <profile>
       <id>checks</id>
       <activation>
@@ -124,6 +129,9 @@
           <value>!true</value>
         </property>
       </activation>
+      <properties>
+        <uncompiled>none</uncompiled>
+      </properties>
       <dependencies>
         <dependency>
           <groupId>io.kaiku</groupId>
@@ -138,6 +146,22 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <testExcludes>
+            <testExclude>${uncompiled}</testExclude>
+          </testExcludes>
+        </configuration>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <skipIfEmpty>true</skipIfEmpty>
+        </configuration>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>

@@ -70,10 +70,27 @@
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <testExcludes>
+            <testExclude>${uncompiled}</testExclude>
+          </testExcludes>
+        </configuration>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
-          <outputDirectory>${project.build.directory}/matrix/lib</outputDirectory>
+          <skipIfEmpty>true</skipIfEmpty>
         </configuration>
+        <executions>
+          <!-- The NAT lab uses PeerProcess. -->
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
@@ -83,11 +100,12 @@
             <id>runner-classpath</id>
             <phase>package</phase>
             <goals>
-              <goal>copy-dependencies</goal>
+              <goal>build-classpath</goal>
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
-              <outputDirectory>${project.build.directory}/matrix/lib</outputDirectory>
+              <outputFile>${project.build.directory}/classpath</outputFile>
+              <regenerateFile>true</regenerateFile>
             </configuration>
           </execution>
         </executions>
@@ -96,11 +114,13 @@
   </build>
 
   <properties>
+    <maven.test.skip>false</maven.test.skip>
     <skipTests>true</skipTests>
+    <!-- The JUnit tests need the test jars of other modules, which only the profile "checks" builds. -->
+    <uncompiled>**/*Test.java</uncompiled>
   </properties>
 
   <profiles>
-    <!-- With -DskipTests there is no test jar. -->
     <profile>
       <id>checks</id>
       <activation>
@@ -109,6 +129,9 @@
           <value>!true</value>
         </property>
       </activation>
+      <properties>
+        <uncompiled>none</uncompiled>
+      </properties>
       <dependencies>
         <dependency>
           <groupId>io.kaiku</groupId>

@@ -13,6 +13,11 @@
   <name>Kaiku NAT lab</name>
   <description>Tests of peers behind NATs, in network namespaces; deploy/natlab/run runs them.</description>
 
+  <properties>
+    <maven.test.skip>false</maven.test.skip>
+    <skipTests>true</skipTests>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.kaiku</groupId>
@@ -33,6 +38,7 @@
       <groupId>io.kaiku</groupId>
       <artifactId>kaiku-interop</artifactId>
       <version>${project.version}</version>
+      <type>test-jar</type>
     </dependency>
     <dependency>
       <groupId>io.kaiku</groupId>
@@ -67,7 +73,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
-          <outputDirectory>${project.build.directory}/lib</outputDirectory>
+          <skipIfEmpty>true</skipIfEmpty>
         </configuration>
       </plugin>
       <plugin>
@@ -78,11 +84,12 @@
             <id>runner-classpath</id>
             <phase>package</phase>
             <goals>
-              <goal>copy-dependencies</goal>
+              <goal>build-classpath</goal>
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
-              <outputDirectory>${project.build.directory}/lib</outputDirectory>
+              <outputFile>${project.build.directory}/classpath</outputFile>
+              <regenerateFile>true</regenerateFile>
             </configuration>
           </execution>
         </executions>

@@ -28,7 +28,7 @@ final class SampleProgramRunner {
    */
   private static final Pattern MODULES =
       Pattern.compile(
-          "kaiku-(?!app|compat)|netty-|pekko-(actor|stream|slf4j)|scala-library|config-|jackson-"
+          "kaiku-(?!app)|netty-|pekko-(actor|stream|slf4j)|scala-library|config-|jackson-"
               + "|bcprov|conscrypt|protobuf-java|reactive-streams|slf4j-api|logback|jspecify");
 
   private SampleProgramRunner() {}

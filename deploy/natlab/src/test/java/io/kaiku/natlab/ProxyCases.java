@@ -3,13 +3,12 @@ package io.kaiku.natlab;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.interop.PeerProcess;
 import io.kaiku.kernel.id.PeerId;
+import io.kaiku.lab.faults.Pause;
 import io.kaiku.streams.Peer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import picocli.CommandLine.Command;
 
 /** Cases in which a peer may send packets only to its SOCKS5 proxy. */
@@ -216,7 +215,7 @@ final class ProxyCases {
       long endNanos = System.nanoTime() + BOOTSTRAP_TIMEOUT.toNanos();
       JsonNode result = visit(peer, address);
       while (result.has("error") && System.nanoTime() - endNanos < 0) {
-        LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(2));
+        Pause.of(Duration.ofSeconds(2));
         result = visit(peer, address);
       }
       return requirePong(result);

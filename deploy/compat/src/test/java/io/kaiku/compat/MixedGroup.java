@@ -3,13 +3,13 @@ package io.kaiku.compat;
 import io.kaiku.compat.probe.GroupFiles;
 import io.kaiku.compat.probe.GroupPeer;
 import io.kaiku.compat.probe.Pki;
+import io.kaiku.lab.faults.Pause;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * Runs a keeper group whose members are processes of a release and of the current build, with a
@@ -143,7 +143,7 @@ final class MixedGroup {
     long deadline = System.nanoTime() + ProbeProcess.TIMEOUT.toNanos();
     for (String result = tryTable(); !result.equals("written"); result = tryTable()) {
       require(System.nanoTime() - deadline < 0, "the upgraded group takes no table: " + result);
-      LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
+      Pause.of(Duration.ofMillis(200));
     }
   }
 
@@ -167,7 +167,7 @@ final class MixedGroup {
     while (!files.dependsOnSnapshot(leader)) {
       require(
           System.nanoTime() - deadline < 0, "the leader has not replaced its log with a snapshot");
-      LockSupport.parkNanos(Duration.ofMillis(50).toNanos());
+      Pause.of(Duration.ofMillis(50));
     }
     replicas.stop(member);
     for (String data : List.of("events", "group-log")) {

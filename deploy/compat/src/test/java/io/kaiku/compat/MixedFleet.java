@@ -1,6 +1,7 @@
 package io.kaiku.compat;
 
 import io.kaiku.compat.probe.FleetMember;
+import io.kaiku.lab.faults.Pause;
 import io.kaiku.trust.NetworkDirectory;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -12,7 +13,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 
 /**
@@ -163,7 +163,7 @@ final class MixedFleet {
       if (System.nanoTime() - deadline > 0) {
         throw new IllegalStateException(phase + ": a replica gets no share of the events");
       }
-      pause(Duration.ofMillis(250));
+      Pause.of(Duration.ofMillis(250));
     }
     List<String> events = publishRound();
     for (var entry : replicas.entrySet()) {
@@ -210,7 +210,7 @@ final class MixedFleet {
                   + " consumers lost events: "
                   + MixedBus.differences(events, handled(consumer, events)));
         }
-        pause(Duration.ofMillis(50));
+        Pause.of(Duration.ofMillis(50));
       }
     }
     return events;
@@ -239,9 +239,5 @@ final class MixedFleet {
 
   private void compare(String what, List<String> expected, List<String> actual) {
     MixedBus.differences(expected, actual).forEach(fault -> faults.add(what + ": " + fault));
-  }
-
-  private static void pause(Duration duration) {
-    LockSupport.parkNanos(duration.toNanos());
   }
 }

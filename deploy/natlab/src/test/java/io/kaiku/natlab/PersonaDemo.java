@@ -7,16 +7,17 @@ import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.lab.bench.process.FileTrees;
+import io.kaiku.lab.faults.Pause;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -121,7 +122,7 @@ final class PersonaDemo implements Callable<Integer> {
       if (tenths == 900) {
         throw caller.failed("has sent nothing more");
       }
-      LockSupport.parkNanos(100_000_000);
+      Pause.of(Duration.ofMillis(100));
     }
   }
 
