@@ -6,13 +6,11 @@ import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
 import io.kaiku.kernel.machine.Outbox;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -150,11 +148,6 @@ public final class Kademlia
    */
   private static final int MAX_REFRESHED_BUCKET = 12;
 
-  private static final Key ZERO = Key.at(Bytes.wrap(new byte[32]));
-
-  /** A key that the local peer provides, and the time of its last announcement. */
-  private record Provided(Bytes key, long announcedMs) {}
-
   private final PeerId selfId;
   private final Key selfKey;
   private final int bucketSize;
@@ -163,14 +156,8 @@ public final class Kademlia
   private final RoutingTable table;
   private final RecordStore records;
   private final NetworkSizeEstimator networkSize;
-  private final Map<Key, Provided> provided = new TreeMap<>();
 
-  /**
-   * The provided keys that must be announced again: their servers were replaced, or their last
-   * announcement had no address, which most servers ignore.
-   */
-  private final TreeMap<Key, Bytes> unannounced = new TreeMap<>();
-
+  private final ProvidedKeys provided;
   private final ValueRepublisher values;
 
   /** The connected servers of {@link Command.HandOver} that have yet to enter the table. */
@@ -183,18 +170,11 @@ public final class Kademlia
   private final Map<Long, Contact> probes = new LinkedHashMap<>();
 
   /**
-   * How far the reprovide sweep has advanced, as a fraction of the key space. It starts at the
-   * local key, so that peers do not all announce to the same servers at once.
-   */
-  private double sweepPosition;
-
-  /**
    * Whether the latest replacement knows fewer than k servers, so that all keys form one region.
    * The estimate of the network size lags behind such a loss.
    */
   private boolean isFewServersLeft;
 
-  private long sweptMs;
   private long nextPurgeMs = Long.MIN_VALUE;
   private long lastExchange;
   private long refreshDelayMs;
@@ -228,7 +208,7 @@ public final class Kademlia
     this.records = new RecordStore(validators, maxKeys);
     this.values = new ValueRepublisher(validators);
     this.self = new Command.SetSelf(new Contact(selfId, List.of()), Bytes.EMPTY);
-    this.sweepPosition = ZERO.distance(selfKey);
+    this.provided = new ProvidedKeys(selfKey, REPROVIDE_INTERVAL_MS, PROBE_INTERVAL_MS);
     this.refreshDelayMs = knownServers.isEmpty() ? FIRST_REFRESH_MS : REFRESH_INTERVAL_MS;
     this.networkSize = new NetworkSizeEstimator(bucketSize);
     knownServers.forEach(contact -> table.addOrRefresh(contact, 0));
@@ -309,7 +289,7 @@ public final class Kademlia
           case PROBE -> {
             table.notSeenFor(STALE_AFTER_MS, nowMs).forEach(contact -> probe(contact, out));
             records.expire(nowMs);
-            reprovide(nowMs, out);
+            provided.sweep(regionBits(), nowMs).forEach(keys -> announce(keys, nowMs, out));
             out.after(PROBE_INTERVAL_MS, Timer.PROBE);
           }
         }
@@ -337,14 +317,14 @@ public final class Kademlia
       case Command.HandOver(PeerId server) -> handOver(server, nowMs, out);
       case Command.Provide(long requestId, var key) -> provide(requestId, key, nowMs, out);
       case Command.StopProviding(var key) -> {
-        provided.remove(Key.of(key));
-        unannounced.remove(Key.of(key));
+        provided.forget(key);
+        provided.setQueued(key, false);
       }
       case Command.SetSelf changed -> {
         if (!changed.contact.equals(self.contact)) {
           self = changed;
           isPeerRecordPending = !changed.record.isEmpty();
-          provided.remove(Key.of(ValidatorRegistry.peerRecordKey(selfId)));
+          provided.forget(ValidatorRegistry.peerRecordKey(selfId));
         }
       }
       case Command.ServerResolved(var contact) -> {
@@ -397,21 +377,17 @@ public final class Kademlia
 
   /** Marks a key as announced now, and returns the request that announces it. */
   private KademliaMessage announcement(Bytes key, long nowMs) {
-    provided.put(Key.of(key), new Provided(key, nowMs));
+    provided.onAnnounced(key, nowMs);
     if (key.equals(ValidatorRegistry.peerRecordKey(selfId))) {
       return KademliaMessage.put(key, self.record);
     }
-    if (self.contact.addresses().isEmpty()) {
-      unannounced.put(Key.of(key), key);
-    } else {
-      unannounced.remove(Key.of(key));
-    }
+    provided.setQueued(key, self.contact.addresses().isEmpty());
     records.provide(key, self.contact, nowMs);
     return KademliaMessage.provide(key, self.contact);
   }
 
   private boolean canAnnounce() {
-    return !unannounced.isEmpty() && !self.contact.addresses().isEmpty() && table.size() > 0;
+    return provided.hasQueued() && !self.contact.addresses().isEmpty() && table.size() > 0;
   }
 
   private boolean canStoreValues() {
@@ -444,11 +420,10 @@ public final class Kademlia
   }
 
   private void republishAll(long nowMs) {
-    provided.forEach((key, item) -> unannounced.put(key, item.key));
+    provided.queueAll();
     if (isPeerRecordPending) {
       isPeerRecordPending = false;
-      Bytes key = ValidatorRegistry.peerRecordKey(selfId);
-      unannounced.put(Key.of(key), key);
+      provided.setQueued(ValidatorRegistry.peerRecordKey(selfId), true);
     }
     values.enqueue(records.values(nowMs), nowMs);
   }
@@ -462,53 +437,18 @@ public final class Kademlia
     int bits = isFewServersLeft && table.size() < bucketSize ? 0 : regionBits();
     int lookups = 0;
     for (; lookups < ANNOUNCE_BATCH && canAnnounce(); lookups++) {
-      Key first = unannounced.firstKey();
-      var requests = new ArrayList<KademliaMessage>();
-      while (requests.size() < MAX_RECORDS_PER_LOOKUP
-          && !unannounced.isEmpty()
-          && first.commonPrefixLength(unannounced.firstKey()) >= bits) {
-        requests.add(announcement(unannounced.pollFirstEntry().getValue(), nowMs));
-      }
-      out.emit(backgroundLookup(Lookup.Goal.store(requests)));
+      announce(provided.nextBatch(bits, MAX_RECORDS_PER_LOOKUP), nowMs, out);
     }
     for (; lookups < ANNOUNCE_BATCH && canStoreValues(); lookups++) {
       out.emit(backgroundLookup(Lookup.Goal.store(values.nextBatch(bits, MAX_RECORDS_PER_LOOKUP))));
     }
-    isFewServersLeft &= !unannounced.isEmpty() || values.hasQueued();
+    isFewServersLeft &= provided.hasQueued() || values.hasQueued();
   }
 
-  /**
-   * Advances the reprovide sweep, which crosses the key space once per {@link
-   * #REPROVIDE_INTERVAL_MS}. When it reaches a key, a single lookup announces the following keys of
-   * the same region too.
-   */
-  private void reprovide(long nowMs, Outbox<KademliaMessage, Timer, Event> out) {
-    // Cap the step, so that a long suspension of the process does not cause a burst of lookups.
-    long elapsedMs = Math.min(nowMs - sweptMs, 10 * PROBE_INTERVAL_MS);
-    double end = sweepPosition + (double) elapsedMs / REPROVIDE_INTERVAL_MS;
-    int bits = regionBits();
-    // Skip keys that were just announced together with an earlier key of their region.
-    long recentMs =
-        Math.min(REPROVIDE_INTERVAL_MS / 2, (REPROVIDE_INTERVAL_MS >> bits) + PROBE_INTERVAL_MS);
-    var regions = new ArrayList<List<Bytes>>();
-    Key regionStart = null;
-    for (var entry : provided.entrySet()) {
-      double position = ZERO.distance(entry.getKey());
-      boolean isDue = (position >= sweepPosition && position < end) || position < end - 1;
-      var item = entry.getValue();
-      if (regionStart != null && regionStart.commonPrefixLength(entry.getKey()) >= bits) {
-        regions.getLast().add(item.key);
-      } else if (isDue && nowMs - item.announcedMs >= recentMs) {
-        regionStart = entry.getKey();
-        regions.add(new ArrayList<>(List.of(item.key)));
-      }
-    }
-    for (var region : regions) {
-      var requests = region.stream().map(key -> announcement(key, nowMs)).toList();
-      out.emit(backgroundLookup(Lookup.Goal.store(requests)));
-    }
-    sweepPosition = end - Math.floor(end);
-    sweptMs = nowMs;
+  /** Announces the keys of one region with a single lookup. */
+  private void announce(List<Bytes> keys, long nowMs, Outbox<KademliaMessage, Timer, Event> out) {
+    var requests = keys.stream().map(key -> announcement(key, nowMs)).toList();
+    out.emit(backgroundLookup(Lookup.Goal.store(requests)));
   }
 
   /** Returns the prefix length of a region, whose keys have about the same k closest servers. */

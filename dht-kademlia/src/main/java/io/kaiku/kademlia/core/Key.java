@@ -3,6 +3,9 @@ package io.kaiku.kademlia.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -105,5 +108,17 @@ public final class Key implements Comparable<Key> {
   @Override
   public String toString() {
     return point.hex();
+  }
+
+  /** Removes and returns the first values of a queue whose keys share a prefix of this length. */
+  static <T> List<T> pollRegion(TreeMap<Key, T> queue, int prefixBits, int maxSize) {
+    Key first = queue.firstKey();
+    List<T> batch = new ArrayList<>();
+    while (batch.size() < maxSize
+        && !queue.isEmpty()
+        && first.commonPrefixLength(queue.firstKey()) >= prefixBits) {
+      batch.add(queue.pollFirstEntry().getValue());
+    }
+    return batch;
   }
 }

@@ -3,7 +3,6 @@ package io.kaiku.kademlia.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.TreeMap;
@@ -93,13 +92,6 @@ final class ValueRepublisher {
 
   /** Removes and returns the next queued values whose keys share a prefix of this length. */
   List<KademliaMessage> nextBatch(int prefixBits, int maxSize) {
-    Key first = queue.firstKey();
-    List<KademliaMessage> batch = new ArrayList<>();
-    while (batch.size() < maxSize
-        && !queue.isEmpty()
-        && first.commonPrefixLength(queue.firstKey()) >= prefixBits) {
-      batch.add(queue.pollFirstEntry().getValue());
-    }
-    return batch;
+    return Key.pollRegion(queue, prefixBits, maxSize);
   }
 }
