@@ -84,7 +84,7 @@ public final class Inbox<T> implements MessageHandler<T> {
 
   private Message<T> next(List<T> taken, int count) {
     try {
-      Message<T> next = messages.poll(TestNetwork.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+      Message<T> next = messages.poll(Waits.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
       if (next == null) {
         throw new AssertionError(
             "expected " + count + " messages, but only " + taken.size() + " arrived: " + taken);

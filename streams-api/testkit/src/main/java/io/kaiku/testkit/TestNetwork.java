@@ -3,12 +3,8 @@ package io.kaiku.testkit;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.actor.DurableSettings;
 import io.kaiku.durable.core.rpc.GroupPlan;
-import io.kaiku.kernel.id.Identity;
-import io.kaiku.kernel.id.KeyType;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.node.PeerHandle;
 import io.kaiku.node.config.PekkoSettings;
-import io.kaiku.node.swarm.Swarm;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.bus.BlockedEvent;
 import io.kaiku.streams.bus.EventBus;
@@ -21,7 +17,6 @@ import io.kaiku.streams.bus.Timers;
 import io.kaiku.streams.bus.TopicDefinition;
 import io.kaiku.streams.codec.Codec;
 import io.kaiku.streams.internal.spi.OwnerControl;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -29,10 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -59,8 +50,6 @@ import org.jspecify.annotations.Nullable;
  * killed member.
  */
 public final class TestNetwork implements AutoCloseable {
-  /** The limit for each wait. It ends only a test that would otherwise hang. */
-  static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   /**
    * Settings that keep a bus off the host's network and away from real stores and keepers, whatever
@@ -91,24 +80,6 @@ public final class TestNetwork implements AutoCloseable {
   private boolean takesNewTopics;
   private Duration timerAdvance = Duration.ZERO;
   private boolean closed;
-
-  private static final class Member {
-    final String name;
-    final Identity identity = Identity.generate(KeyType.ED25519, new SecureRandom());
-    Consumer<EventBusBuilder> options = builder -> {};
-    @Nullable EventBus bus;
-
-    /** Members on the same side of all partitions can reach each other. */
-    int side;
-
-    Member(String name) {
-      this.name = name;
-    }
-
-    Peer peer() {
-      return Objects.requireNonNull(bus).peer();
-    }
-  }
 
   /** Creates a network without buses. */
   public TestNetwork() {}
@@ -157,7 +128,7 @@ public final class TestNetwork implements AutoCloseable {
     // refusal.
     running().stream()
         .filter(other -> other.side == member.side)
-        .forEach(other -> gate(other, member, true));
+        .forEach(other -> other.gate(member, true));
     EventBus bus = builder.startBlocking();
     try {
       bus.rpc().addressBook().put(name, bus.id());
@@ -175,7 +146,7 @@ public final class TestNetwork implements AutoCloseable {
             other -> bus.rpc().addressBook().put(other.name, other.identity.peerId().toString()));
     for (Member other : running()) {
       Objects.requireNonNull(other.bus).rpc().addressBook().put(name, bus.id());
-      link(member, other);
+      member.link(other);
     }
     return bus;
   }
@@ -247,7 +218,7 @@ public final class TestNetwork implements AutoCloseable {
     SequencedMap<PeerId, String> places = new LinkedHashMap<>();
     keepers.forEach(keeper -> places.put(keeper.identity.peerId(), ""));
     Peer founder = keepers.getFirst().peer();
-    await(
+    Waits.await(
         founder
             .runtime()
             .durableModule()
@@ -255,7 +226,7 @@ public final class TestNetwork implements AutoCloseable {
             .found(founder.id(), new GroupPlan(places, ""), progress -> {}),
         "founding the keeper group");
     for (String topic : topics) {
-      await(
+      Waits.await(
           EventBus.of(founder).catalogue().declare(TopicDefinition.of(topic)),
           "creating the topic " + topic);
     }
@@ -300,7 +271,7 @@ public final class TestNetwork implements AutoCloseable {
       peer = runningMember(name).peer();
     }
     // The stop waits for handlers, which may use this network.
-    await(peer.stop(), "stopping " + name);
+    Waits.await(peer.stop(), "stopping " + name);
     forgetClosed();
   }
 
@@ -313,11 +284,11 @@ public final class TestNetwork implements AutoCloseable {
    */
   public synchronized void kill(String name) {
     Member member = runningMember(name);
-    running().forEach(other -> setReachable(member, other, false));
+    running().forEach(other -> member.setReachable(other, false));
     member.peer().runtime().services().stop();
     OwnerControl.abortAll(member.peer());
     // The stop would wait for the handlers that are running.
-    await(handleOf(member).stop(), "killing " + name);
+    Waits.await(member.handle().stop(), "killing " + name);
     // A successor needs the store before that stop has ended.
     member.peer().runtime().durableModule().close();
     var unused = member.peer().stop();
@@ -406,11 +377,11 @@ public final class TestNetwork implements AutoCloseable {
       Predicate<LogStatus.Subscription> condition) {
     Predicate<LogStatus.Subscription> hasName = each -> each.name().equals(name);
     LogStatus met =
-        StatusPoller.await(
+        Waits.await(
             log,
             "the subscription " + name + " " + expectation,
             status ->
-                StatusPoller.isReplicated(status)
+                Waits.isReplicated(status)
                     && status.subscriptions().stream()
                         .anyMatch(hasName.and(LogStatus.Subscription::reported).and(condition)));
     return met.subscriptions().stream().filter(hasName).findFirst().orElseThrow();
@@ -426,7 +397,8 @@ public final class TestNetwork implements AutoCloseable {
         keepOrdered();
       }
     }
-    await(bus(bus).catalogue().declare(TopicDefinition.table(name)), "creating the table " + name);
+    Waits.await(
+        bus(bus).catalogue().declare(TopicDefinition.table(name)), "creating the table " + name);
     return bus(bus).table(name, codec);
   }
 
@@ -437,7 +409,7 @@ public final class TestNetwork implements AutoCloseable {
    * @throws AssertionError after 30 seconds; it has the value of the key
    */
   public <T> void awaitValue(TableView<T> view, String key, @Nullable T expected) {
-    StatusPoller.until(
+    Waits.until(
         () -> Objects.deepEquals(view.get(key), expected),
         () ->
             expected
@@ -485,7 +457,7 @@ public final class TestNetwork implements AutoCloseable {
           .filter(member -> !member.name.equals(bus))
           .forEach(member -> OwnerControl.pause(member.peer(), name, true));
     }
-    StatusPoller.until(() -> OwnerControl.ownsAll(successor, name), () -> bus + " to own " + name);
+    Waits.until(() -> OwnerControl.ownsAll(successor, name), () -> bus + " to own " + name);
   }
 
   /**
@@ -496,7 +468,7 @@ public final class TestNetwork implements AutoCloseable {
    * @throws AssertionError after 30 seconds; it has the status of the topic
    */
   public void awaitReplicated(EventLog<?> log) {
-    StatusPoller.await(log, "all keepers to have all events", StatusPoller::isReplicated);
+    Waits.await(log, "all keepers to have all events", Waits::isReplicated);
   }
 
   /**
@@ -534,7 +506,7 @@ public final class TestNetwork implements AutoCloseable {
   }
 
   private static void stopAll(Stream<Peer> peers) {
-    peers.map(Peer::stop).toList().forEach(stopped -> await(stopped, "closing the network"));
+    peers.map(Peer::stop).toList().forEach(stopped -> Waits.await(stopped, "closing the network"));
   }
 
   private Member addKeeper() {
@@ -585,7 +557,7 @@ public final class TestNetwork implements AutoCloseable {
 
   private void forget(Member member) {
     member.bus = null;
-    running().forEach(other -> awaitDisconnected(other, member));
+    running().forEach(other -> other.awaitDisconnected(member));
   }
 
   private void linkAll() {
@@ -593,75 +565,8 @@ public final class TestNetwork implements AutoCloseable {
     List<Member> all = running();
     for (int i = 0; i < all.size(); i++) {
       for (Member other : all.subList(0, i)) {
-        link(all.get(i), other);
+        all.get(i).link(other);
       }
-    }
-  }
-
-  private static void link(Member first, Member second) {
-    setReachable(first, second, first.side == second.side);
-  }
-
-  private static void setReachable(Member first, Member second, boolean reachable) {
-    if (first.equals(second)) {
-      return;
-    }
-    gate(first, second, reachable);
-    gate(second, first, reachable);
-    if (reachable) {
-      // Each side returns when it knows the other's protocols.
-      await(
-          first.peer().connect(second.peer().addresses().getFirst()),
-          "connecting " + first.name + " to " + second.name);
-      await(
-          second.peer().connect(first.identity.peerId()),
-          "connecting " + second.name + " to " + first.name);
-    } else {
-      first.peer().disconnect(second.identity.peerId());
-      second.peer().disconnect(first.identity.peerId());
-      awaitDisconnected(first, second);
-      awaitDisconnected(second, first);
-    }
-  }
-
-  private static void gate(Member at, Member other, boolean reachable) {
-    PeerId id = other.identity.peerId();
-    handleOf(at).swarm().gate(reachable ? gater -> gater.undeny(id) : gater -> gater.deny(id));
-  }
-
-  @SuppressWarnings("try") // The listener only has to be registered.
-  private static void awaitDisconnected(Member at, Member other) {
-    Swarm swarm = handleOf(at).swarm();
-    PeerId id = other.identity.peerId();
-    var gone = new CompletableFuture<Void>();
-    try (var unused =
-        at.peer()
-            .onPeers(
-                change -> {
-                  if (swarm.peer(id).isEmpty()) {
-                    gone.complete(null);
-                  }
-                })) {
-      if (swarm.peer(id).isPresent()) {
-        await(gone, "disconnecting " + at.name + " from " + other.name);
-      }
-    }
-  }
-
-  private static PeerHandle handleOf(Member member) {
-    return member.peer().runtime().services().environment().peer();
-  }
-
-  private static void await(CompletionStage<?> stage, String what) {
-    try {
-      var unused =
-          stage
-              .toCompletableFuture()
-              .copy()
-              .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
-              .join();
-    } catch (CompletionException e) {
-      throw new IllegalStateException(what + " has failed: " + e.getCause(), e.getCause());
     }
   }
 }

@@ -3,8 +3,11 @@ package io.kaiku.testkit;
 import io.kaiku.streams.bus.ConsumerStatus;
 import io.kaiku.streams.bus.EventLog;
 import io.kaiku.streams.bus.LogStatus;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -12,12 +15,15 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
-/** Polls the keepers of a topic until their status meets a condition. */
-final class StatusPoller {
+/** The waits of the test kit, chiefly until the status of a topic meets a condition. */
+final class Waits {
   private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final int MAX_LISTED = 10;
 
-  private StatusPoller() {}
+  /** The limit for each wait. It ends only a test that would otherwise hang. */
+  static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  private Waits() {}
 
   /**
    * Returns whether the keepers that have responded hold the same events, each with enough copies.
@@ -47,7 +53,7 @@ final class StatusPoller {
     long startNanos = System.nanoTime();
     long requestNanos = startNanos;
     try {
-      while (System.nanoTime() - startNanos < TestNetwork.TIMEOUT.toNanos()) {
+      while (System.nanoTime() - startNanos < TIMEOUT.toNanos()) {
         Object response = responses.poll(requestNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
         if (response == null) {
           requestNanos = System.nanoTime() + INTERVAL_NANOS;
@@ -95,11 +101,25 @@ final class StatusPoller {
   static void until(BooleanSupplier condition, Supplier<String> expectation) {
     long startNanos = System.nanoTime();
     while (!condition.getAsBoolean()) {
-      if (System.nanoTime() - startNanos > TestNetwork.TIMEOUT.toNanos()
+      if (System.nanoTime() - startNanos > TIMEOUT.toNanos()
           || Thread.currentThread().isInterrupted()) {
         throw new AssertionError("expected " + expectation.get());
       }
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
+    }
+  }
+
+  /** Waits for a stage, and fails with what it stands for. */
+  static void await(CompletionStage<?> stage, String what) {
+    try {
+      var unused =
+          stage
+              .toCompletableFuture()
+              .copy()
+              .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+              .join();
+    } catch (CompletionException e) {
+      throw new IllegalStateException(what + " has failed: " + e.getCause(), e.getCause());
     }
   }
 }
