@@ -5,14 +5,9 @@ import io.kaiku.kernel.error.Causes;
 import io.kaiku.kernel.error.ErrorCode;
 import io.kaiku.kernel.net.Substream;
 import io.netty.buffer.ByteBuf;
-import io.netty.channel.AbstractChannel;
-import io.netty.channel.ChannelConfig;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandler;
-import io.netty.channel.ChannelMetadata;
 import io.netty.channel.ChannelOutboundBuffer;
-import io.netty.channel.ChannelPromise;
-import io.netty.channel.DefaultChannelConfig;
 import io.netty.channel.EventLoop;
 import io.netty.channel.local.LocalAddress;
 import java.io.IOException;
@@ -26,21 +21,18 @@ import org.jspecify.annotations.Nullable;
  * socket. It runs on the event loop of the substream's connection and preserves back-pressure in
  * both directions.
  */
-public final class SubstreamChannel extends AbstractChannel
+public final class SubstreamChannel extends VirtualChannel
     implements Flow.Subscriber<Bytes>, Flow.Subscription {
   private static final SocketAddress PLACEHOLDER_ADDRESS = new LocalAddress("substream");
-  private static final ChannelMetadata METADATA = new ChannelMetadata(false);
 
-  private final ChannelConfig config = new DefaultChannelConfig(this);
   private final Substream substream;
   private final EventLoop loop;
   private Flow.@Nullable Subscription source;
   private long demand;
-  private volatile boolean open = true;
 
   /** Wraps a substream. The channel becomes its only reader and writer. */
   public SubstreamChannel(Substream substream) {
-    super(null);
+    super(PLACEHOLDER_ADDRESS, PLACEHOLDER_ADDRESS);
     this.substream = substream;
     this.loop = ((MuxedConnection) substream.connection()).raw().channel().eventLoop();
   }
@@ -91,8 +83,7 @@ public final class SubstreamChannel extends AbstractChannel
    * closed it.
    */
   @Override
-  protected void doClose() {
-    open = false;
+  protected void onClosed() {
     substream.outbound().onComplete();
     if (source != null) {
       source.cancel();
@@ -108,7 +99,7 @@ public final class SubstreamChannel extends AbstractChannel
   @Override
   public void request(long n) {
     demand = demand + n < 0 ? Long.MAX_VALUE : demand + n;
-    if (open) {
+    if (isOpen()) {
       unsafe().flush();
     }
   }
@@ -145,63 +136,5 @@ public final class SubstreamChannel extends AbstractChannel
   @Override
   public void onComplete() {
     unsafe().close(voidPromise());
-  }
-
-  // Channel boilerplate.
-
-  @Override
-  public ChannelConfig config() {
-    return config;
-  }
-
-  @Override
-  public boolean isOpen() {
-    return open;
-  }
-
-  @Override
-  public boolean isActive() {
-    return open;
-  }
-
-  @Override
-  public ChannelMetadata metadata() {
-    return METADATA;
-  }
-
-  @Override
-  protected boolean isCompatible(EventLoop candidate) {
-    return true; // only start() registers this channel
-  }
-
-  @Override
-  protected SocketAddress localAddress0() {
-    return PLACEHOLDER_ADDRESS;
-  }
-
-  @Override
-  protected SocketAddress remoteAddress0() {
-    return PLACEHOLDER_ADDRESS;
-  }
-
-  @Override
-  protected void doBind(SocketAddress address) {
-    throw new UnsupportedOperationException("a substream channel cannot be bound");
-  }
-
-  @Override
-  protected void doDisconnect() {
-    doClose();
-  }
-
-  @Override
-  protected AbstractUnsafe newUnsafe() {
-    return new AbstractUnsafe() {
-      @Override
-      public void connect(SocketAddress remote, SocketAddress local, ChannelPromise promise) {
-        promise.setFailure(
-            new UnsupportedOperationException("a substream channel is already connected"));
-      }
-    };
   }
 }

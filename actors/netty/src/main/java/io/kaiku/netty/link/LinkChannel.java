@@ -3,25 +3,20 @@ package io.kaiku.netty.link;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.net.Line;
 import io.kaiku.netty.connection.TransportObserver;
+import io.kaiku.netty.connection.VirtualChannel;
 import io.netty.buffer.ByteBuf;
-import io.netty.channel.AbstractChannel;
-import io.netty.channel.ChannelConfig;
-import io.netty.channel.ChannelMetadata;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.ChannelPromise;
-import io.netty.channel.DefaultChannelConfig;
-import io.netty.channel.EventLoop;
 import io.netty.channel.socket.DatagramPacket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.SocketAddress;
 import java.util.concurrent.Semaphore;
 
 /**
  * Presents a line as a UDP socket with one remote peer. Its addresses only satisfy the QUIC codec,
  * and reach no network.
  */
-public final class LinkChannel extends AbstractChannel {
+public final class LinkChannel extends VirtualChannel {
 
   /** The address of the other end. */
   public static final InetSocketAddress REMOTE =
@@ -29,19 +24,16 @@ public final class LinkChannel extends AbstractChannel {
 
   private static final InetSocketAddress LOCAL =
       new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
-  private static final ChannelMetadata METADATA = new ChannelMetadata(false);
 
   /** The most packets that wait for the event loop. */
   private static final int MAX_UNREAD = 1_024;
 
-  private final ChannelConfig config = new DefaultChannelConfig(this);
   private final LineDriver driver;
   private final Semaphore unread = new Semaphore(MAX_UNREAD);
-  private volatile boolean isOpen = true;
 
   /** Creates a channel that opens its line when it is registered. */
   public LinkChannel(Line line, TransportObserver observer) {
-    super(null);
+    super(LOCAL, REMOTE);
     this.driver = new LineDriver(line, observer, this::onPacket);
   }
 
@@ -52,7 +44,7 @@ public final class LinkChannel extends AbstractChannel {
   }
 
   private void onPacket(Bytes packet) {
-    if (isOpen && unread.tryAcquire()) {
+    if (isOpen() && unread.tryAcquire()) {
       eventLoop()
           .execute(
               () -> {
@@ -75,66 +67,10 @@ public final class LinkChannel extends AbstractChannel {
   }
 
   @Override
-  protected void doClose() {
-    isOpen = false;
+  protected void onClosed() {
     driver.close();
   }
 
   @Override
   protected void doBeginRead() {}
-
-  @Override
-  public ChannelConfig config() {
-    return config;
-  }
-
-  @Override
-  public boolean isOpen() {
-    return isOpen;
-  }
-
-  @Override
-  public boolean isActive() {
-    return isOpen;
-  }
-
-  @Override
-  public ChannelMetadata metadata() {
-    return METADATA;
-  }
-
-  @Override
-  protected boolean isCompatible(EventLoop loop) {
-    return true;
-  }
-
-  @Override
-  protected SocketAddress localAddress0() {
-    return LOCAL;
-  }
-
-  @Override
-  protected SocketAddress remoteAddress0() {
-    return REMOTE;
-  }
-
-  @Override
-  protected void doBind(SocketAddress address) {
-    throw new UnsupportedOperationException("a link has no address to bind");
-  }
-
-  @Override
-  protected void doDisconnect() {
-    doClose();
-  }
-
-  @Override
-  protected AbstractUnsafe newUnsafe() {
-    return new AbstractUnsafe() {
-      @Override
-      public void connect(SocketAddress remote, SocketAddress local, ChannelPromise promise) {
-        promise.setFailure(new UnsupportedOperationException("a link is already connected"));
-      }
-    };
-  }
 }
