@@ -9,6 +9,7 @@ import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.access.Right;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,157 +85,83 @@ public record TopicConfig(
 
   /** Returns a configuration for unsigned messages, identified by the SHA-256 of their payload. */
   public static TopicConfig unsigned() {
-    return new TopicConfig(
-        SignaturePolicy.STRICT_NO_SIGN,
-        MessageIdFunction.CONTENT,
-        false,
-        DEFAULT_MAX_DATA_BYTES,
-        TopicAccess.OPEN,
-        Integer.MAX_VALUE,
-        null,
-        false,
-        true,
-        true);
+    return signed()
+        .withPolicy(SignaturePolicy.STRICT_NO_SIGN)
+        .withMessageId(MessageIdFunction.CONTENT);
   }
 
   public TopicConfig withMessageId(MessageIdFunction messageId) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.messageId = messageId);
   }
 
   public TopicConfig withValidation(boolean validated) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.validated = validated);
   }
 
   public TopicConfig withMaxDataBytes(int maxDataBytes) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.maxDataBytes = maxDataBytes);
   }
 
   public TopicConfig withAccess(TopicAccess access) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.access = access);
   }
 
   public TopicConfig withPolicy(SignaturePolicy policy) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.policy = policy);
   }
 
   public TopicConfig withMaxPending(int maxPending) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.maxPending = maxPending);
   }
 
   public TopicConfig withScore(ScoreParams.TopicScoreParams score) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.score = score);
   }
 
   public TopicConfig withPartial(boolean partial) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.partial = partial);
   }
 
   public TopicConfig withOrdered(boolean ordered) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.ordered = ordered);
   }
 
   public TopicConfig withCompression(boolean compressed) {
-    return new TopicConfig(
-        policy,
-        messageId,
-        validated,
-        maxDataBytes,
-        access,
-        maxPending,
-        score,
-        partial,
-        ordered,
-        compressed);
+    return with(draft -> draft.compressed = compressed);
+  }
+
+  private TopicConfig with(Consumer<Draft> change) {
+    var draft = new Draft();
+    change.accept(draft);
+    return draft.build();
+  }
+
+  /** A mutable copy. */
+  private final class Draft {
+    SignaturePolicy policy = policy();
+    MessageIdFunction messageId = messageId();
+    boolean validated = validated();
+    int maxDataBytes = maxDataBytes();
+    TopicAccess access = access();
+    int maxPending = maxPending();
+    ScoreParams.@Nullable TopicScoreParams score = score();
+    boolean partial = partial();
+    boolean ordered = ordered();
+    boolean compressed = compressed();
+
+    TopicConfig build() {
+      return new TopicConfig(
+          policy,
+          messageId,
+          validated,
+          maxDataBytes,
+          access,
+          maxPending,
+          score,
+          partial,
+          ordered,
+          compressed);
+    }
   }
 
   public boolean hasBuiltInIds() {
