@@ -3,6 +3,7 @@ package io.kaiku.services;
 import static io.kaiku.services.call.ServiceProtocols.GATEWAY;
 
 import io.kaiku.kernel.access.Claim;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.services.call.CallEnvironment;
 import io.kaiku.services.call.CallLimits;
@@ -87,6 +88,7 @@ public final class GatewayCalls {
                 true,
                 false,
                 peer -> true,
-                List.of(to)));
+                List.of(to),
+                Bytes.EMPTY));
   }
 }

@@ -201,21 +201,9 @@ public final class Services {
   /**
    * Serves and offers a protocol.
    *
+   * @param onDrain called by {@link #drain} in place of withdrawing the service, or null
    * @throws ProtocolInUseException if it is served already
    * @throws IllegalArgumentException if too many are
-   */
-  public Served serve(
-      Claim claim,
-      int version,
-      Function<PeerId, @Nullable Denial> callers,
-      ServerCall.Handler handler) {
-    return serve(claim, version, callers, handler, settings.limits(), null);
-  }
-
-  /**
-   * Serves a protocol.
-   *
-   * @param onDrain called by {@link #drain} in place of withdrawing the service, or null
    */
   public synchronized Served serve(
       Claim claim,

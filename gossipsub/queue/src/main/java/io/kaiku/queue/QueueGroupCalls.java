@@ -135,7 +135,8 @@ final class QueueGroupCalls implements Carrier<QueueGroupStatus> {
             true,
             false,
             members,
-            List.of(to));
+            List.of(to),
+            Bytes.EMPTY);
     return decode(services.client(claim, limits).newCall(request).call());
   }
 

@@ -13,7 +13,6 @@ import io.kaiku.streams.topic.FlowReceiver;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,7 +33,7 @@ final class LiveConsumer<T> {
 
   @FunctionalInterface
   private interface Callback<E> {
-    void accept(Element source, E value) throws Exception;
+    void accept(E value) throws Exception;
   }
 
   LiveConsumer(
@@ -69,12 +68,7 @@ final class LiveConsumer<T> {
   }
 
   ElementReceiver forMessages(MessageHandler<T> handler) {
-    EventDecoder<T> decoder = topic.newDecoder();
-    ConsumerObserver observer = observerOf(handler);
-    return new Direct<Message<T>>(
-        element -> toMessage(decoder, element),
-        (element, message) -> observer.handle(message, handler::on),
-        handler instanceof OwnEventFilter filter ? filter : null);
+    return new Direct(handler);
   }
 
   ElementReceiver forSubscriber(Flow.Subscriber<? super Message<T>> subscriber) {
@@ -96,12 +90,12 @@ final class LiveConsumer<T> {
   }
 
   void reportMissed(long count) {
-    call((gap, missed) -> options.onMissed().accept(missed), count, new Element.Gap(count));
+    call(options.onMissed()::accept, count, new Element.Gap(count));
   }
 
   void reportUnreadable(Delivery.Unreadable<T> event, Element source) {
     logUnreadable(event);
-    call((element, unreadable) -> onUnreadable.accept(unreadable), event, source);
+    call(onUnreadable::accept, event, source);
   }
 
   /** Logs the failure of the subscription, if there is one, because a handler cannot receive it. */
@@ -131,7 +125,7 @@ final class LiveConsumer<T> {
 
   private <E> void call(Callback<E> callback, E value, Element source) {
     try {
-      callback.accept(source, value);
+      callback.accept(value);
     } catch (Exception | Error e) {
       failures.onThrown(source, e);
     }
@@ -147,18 +141,15 @@ final class LiveConsumer<T> {
   }
 
   /** Calls a handler. Its demand is unbounded, because blocking the thread is its back-pressure. */
-  private final class Direct<E> implements ElementReceiver {
-    private final Function<Element, @Nullable E> converter;
-    private final Callback<E> handler;
+  private final class Direct implements ElementReceiver {
+    private final EventDecoder<T> decoder = topic.newDecoder();
+    private final Callback<Message<T>> handler;
     private final @Nullable OwnEventFilter ownFilter;
 
-    Direct(
-        Function<Element, @Nullable E> converter,
-        Callback<E> handler,
-        @Nullable OwnEventFilter ownFilter) {
-      this.ownFilter = ownFilter;
-      this.converter = converter;
-      this.handler = handler;
+    Direct(MessageHandler<T> given) {
+      ConsumerObserver observer = observerOf(given);
+      this.handler = message -> observer.handle(message, given::on);
+      this.ownFilter = given instanceof OwnEventFilter filter ? filter : null;
     }
 
     @Override
@@ -168,9 +159,9 @@ final class LiveConsumer<T> {
 
     @Override
     public void onElement(Element element) {
-      E converted = converter.apply(element);
-      if (converted != null) {
-        call(handler, converted, element);
+      Message<T> message = toMessage(decoder, element);
+      if (message != null) {
+        call(handler, message, element);
       }
     }
 

@@ -75,7 +75,6 @@ public final class LinkCarrier<M> implements Carrier<M> {
           + " peer and its network";
 
   private static final long FLUSH_POLL_MS = 10;
-  private static final long DEFAULT_MIN_ACK_TIMEOUT_MS = 200;
 
   private final LinkCodec<M> codec;
   // The sender for each peer. The map is concurrent, because a metrics gauge reads it.
@@ -311,14 +310,6 @@ public final class LinkCarrier<M> implements Carrier<M> {
   public long roundTripMs(PeerId peer) {
     MessageStreamSender link = links.get(peer);
     return link != null ? link.roundTripMs() : 0;
-  }
-
-  /**
-   * Returns the acknowledgement timeout for a peer, as {@link #patienceMs(PeerId, long)} does with
-   * a minimum of 200 ms.
-   */
-  public long patienceMs(PeerId peer) {
-    return patienceMs(peer, DEFAULT_MIN_ACK_TIMEOUT_MS);
   }
 
   /**

@@ -35,35 +35,6 @@ public record CallRequest(
     Predicate<PeerId> servers,
     List<PeerId> targets,
     Bytes declaration) {
-  /** Creates a request without a declaration. */
-  public CallRequest(
-      String method,
-      int minVersion,
-      Map<String, String> context,
-      Map<String, String> headers,
-      List<Bytes> messages,
-      boolean end,
-      boolean unary,
-      Deadline deadline,
-      boolean idempotent,
-      boolean resumable,
-      Predicate<PeerId> servers,
-      List<PeerId> targets) {
-    this(
-        method,
-        minVersion,
-        context,
-        headers,
-        messages,
-        end,
-        unary,
-        deadline,
-        idempotent,
-        resumable,
-        servers,
-        targets,
-        Bytes.EMPTY);
-  }
 
   /** Returns whether the request may be sent as early data. */
   boolean mayBeReplayed() {

@@ -204,7 +204,8 @@ public final class KeyRouter {
             false,
             false,
             servers,
-            List.of(replica));
+            List.of(replica),
+            Bytes.EMPTY);
     try {
       Bytes response = client().newCall(request).call();
       if (response.size() >= Long.BYTES) {
