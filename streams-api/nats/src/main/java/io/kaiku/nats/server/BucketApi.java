@@ -144,7 +144,7 @@ record BucketApi(Context context, Topics topics, StreamApi streams) {
     if (extent.end() == null || revision > extent.end().offset()) {
       return Optional.empty();
     } else if (revision >= extent.firstOffset() && !bucket.entry.site().isReplicated()) {
-      return Replays.find(streams.durable(table), revision, event -> true)
+      return MessageSearch.find(streams.durable(table), revision, event -> true)
           .flatMap(event -> get(table, BucketConfig.subjectOf(table, event.key())))
           .filter(message -> message.offset() == revision);
     }

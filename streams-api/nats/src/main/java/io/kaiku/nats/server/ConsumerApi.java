@@ -320,7 +320,7 @@ final class ConsumerApi {
     long first = Math.clamp(after + 1, sequences.first(), sequences.last() + 1);
     return Math.min(
         bound,
-        Replays.count(
+        MessageSearch.count(
             streams.durable(stream.topic),
             first,
             sequences.last(),

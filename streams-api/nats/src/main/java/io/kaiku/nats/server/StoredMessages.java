@@ -81,7 +81,7 @@ record StoredMessages(StreamApi streams, BucketApi buckets) {
     if (sequence <= found.purged() || sequence > streams.sequencesOf(found).last()) {
       throw absent();
     }
-    return Replays.find(log, sequence, event -> true)
+    return MessageSearch.find(log, sequence, event -> true)
         .filter(event -> event.offset() == sequence)
         .orElseThrow(StoredMessages::absent);
   }

@@ -177,7 +177,7 @@ record StreamChanges(
             sequences.report().getHeld(),
             sequences.duplicates().eventsIn(sequences.first(), offset));
     if (count > 0 && offset < sequences.last() && stream.trimming().removesFinished()) {
-      count = Replays.count(streams.durable(stream.topic), sequences.first(), offset);
+      count = MessageSearch.count(streams.durable(stream.topic), sequences.first(), offset);
     }
     if (count > 0) {
       var options = new TopicSpec.Options("", List.of(), offset);
@@ -204,11 +204,11 @@ record StreamChanges(
     long from = Math.max(sequences.first(), unclear.first());
     long to = Math.min(sequences.last(), unclear.last());
     DurableTopic<Bytes> topic = streams.durable(stream.topic);
-    long surplus = Replays.count(topic, from, to) + sequences.countAfter(to) - messages;
+    long surplus = MessageSearch.count(topic, from, to) + sequences.countAfter(to) - messages;
     var seen = new AtomicLong();
     return surplus <= 0
         ? from - 1
-        : Replays.find(topic, from, event -> seen.incrementAndGet() == surplus)
+        : MessageSearch.find(topic, from, event -> seen.incrementAndGet() == surplus)
             // A purge or an expiry between the two readings would otherwise move the result.
             .filter(event -> streams.sequencesOf(stream).first() <= from)
             .map(Message::offset)

@@ -10,8 +10,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 
 /** Searches the stored messages of a topic. Its methods block. */
-final class Replays {
-  private Replays() {}
+final class MessageSearch {
+  private MessageSearch() {}
 
   /** Reads an inclusive range of sequences, and returns how many have a message. */
   static long count(DurableTopic<Bytes> log, long first, long last) {
