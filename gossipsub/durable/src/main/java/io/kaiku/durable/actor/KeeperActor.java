@@ -3,7 +3,8 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.KeeperPeer;
 import io.kaiku.durable.core.keeper.KeeperEvent;
-import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.KeeperTimer;
+import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
@@ -41,8 +42,7 @@ import org.slf4j.LoggerFactory;
  * Runs the {@link KeeperPeer} of this peer on a dispatcher that may block. It opens a new one after
  * a crash, and when a failed store has been reopened.
  */
-final class KeeperActor
-    extends ChildActor<KeeperPeer.Command, Envelope, KeeperHost.Timer, KeeperHost.Event> {
+final class KeeperActor extends ChildActor<KeeperPeer.Command, Envelope, KeeperTimer, TaggedEvent> {
   private static final Logger LOG = LoggerFactory.getLogger(KeeperActor.class);
   private static final long UPKEEP_MS = 1_000;
   private static final long DISK_SAMPLE_MS = 10_000;
@@ -63,7 +63,7 @@ final class KeeperActor
   private final LongConsumer syncTimes = Metrics.timer(MetricNames.KEEPER_SYNC, Map.of());
 
   /** The pending timers of the current keeper. Those of a replaced keeper are ignored. */
-  private final Set<KeeperHost.Timer> timers = Collections.newSetFromMap(new IdentityHashMap<>());
+  private final Set<KeeperTimer> timers = Collections.newSetFromMap(new IdentityHashMap<>());
 
   private KeeperPeer keeper;
 
@@ -174,7 +174,7 @@ final class KeeperActor
   }
 
   @Override
-  Machine<KeeperPeer.Command, Envelope, KeeperHost.Timer, KeeperHost.Event> createMachine(
+  Machine<KeeperPeer.Command, Envelope, KeeperTimer, TaggedEvent> createMachine(
       ProtocolContext current) {
     if (context == null) {
       watchdog.start(current.tools().alarms(), groupMetrics::onHang);
@@ -191,10 +191,10 @@ final class KeeperActor
   }
 
   private synchronized void step(
-      In<KeeperPeer.Command, Envelope, KeeperHost.Timer> in,
-      Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out) {
+      In<KeeperPeer.Command, Envelope, KeeperTimer> in,
+      Outbox<Envelope, KeeperTimer, TaggedEvent> out) {
     watchdog.onProgress();
-    if (isEnded || (in instanceof In.Fired(KeeperHost.Timer timer) && !timers.remove(timer))) {
+    if (isEnded || (in instanceof In.Fired(KeeperTimer timer) && !timers.remove(timer))) {
       return;
     }
     long startNanos = System.nanoTime();
@@ -208,10 +208,10 @@ final class KeeperActor
     boolean hasAcknowledged = false;
     for (var effect : out.effects()) {
       switch (effect) {
-        case Out.After(long delayMs, KeeperHost.Timer timer) -> timers.add(timer);
+        case Out.After(long delayMs, KeeperTimer timer) -> timers.add(timer);
         case Out.Send(PeerId to, Envelope(String topic, DurableMessage message)) ->
             hasAcknowledged |= recordIfAcknowledgement(to, topic, message);
-        case Out.Emit(KeeperHost.Event(String topic, KeeperEvent.Changed())) -> onChanged(topic);
+        case Out.Emit(TaggedEvent(String topic, KeeperEvent.Changed())) -> onChanged(topic);
         default -> {}
       }
     }
@@ -294,7 +294,7 @@ final class KeeperActor
   }
 
   @Override
-  void onEvent(KeeperHost.Event tagged) {
+  void onEvent(TaggedEvent tagged) {
     log.report(tagged, context());
     switch (tagged.event()) {
       case KeeperEvent.Failed(String cause) -> onStoreFailed(cause);

@@ -1,7 +1,7 @@
 package io.kaiku.durable.actor;
 
 import io.kaiku.durable.core.keeper.KeeperEvent;
-import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Refusal;
@@ -26,7 +26,7 @@ final class KeeperLog {
 
   private final LogThrottle fullLog = new LogThrottle();
 
-  void report(KeeperHost.Event tagged, ProtocolContext context) {
+  void report(TaggedEvent tagged, ProtocolContext context) {
     Tools tools = context.tools();
     String topic = tagged.topic();
     switch (tagged.event()) {

@@ -3,7 +3,7 @@ package io.kaiku.durable.actor;
 import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.CataloguePolicy;
 import io.kaiku.durable.core.group.GroupLog;
-import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperConfig;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
@@ -168,7 +168,7 @@ final class KeeperSetup {
     }
   }
 
-  private Keeper.Config topicConfig(String topic, Manifest manifest) {
+  private KeeperConfig topicConfig(String topic, Manifest manifest) {
     return settings
         .of(topic)
         .configOf(topic, self, manifest, verifier::verify)

@@ -4,7 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import io.kaiku.durable.core.keeper.DeclaredAccess;
-import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Mailbox;
@@ -117,9 +117,9 @@ record ManifestSettings(
   }
 
   /** Returns the configuration of a keeper with a given manifest. */
-  Keeper.Config configOf(
+  KeeperConfig configOf(
       String topic, PeerId self, Manifest manifest, Predicate<GossipMessage> isSigned) {
-    return new Keeper.Config(
+    return new KeeperConfig(
         topic,
         self,
         manifest,

@@ -6,9 +6,10 @@ import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.group.KeeperPeer;
 import io.kaiku.durable.core.keeper.EarlierStore;
-import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperConfig;
 import io.kaiku.durable.core.keeper.KeeperEvent;
-import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.KeeperTimer;
+import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
@@ -76,7 +77,7 @@ public final class ScriptedKeeper implements AutoCloseable {
   private final RandomGenerator random;
   private final KeeperPeer peer;
   private final List<DurableMessage> sent = new ArrayList<>();
-  private final List<KeeperHost.Timer> ticks = new ArrayList<>();
+  private final List<KeeperTimer> ticks = new ArrayList<>();
   private long nowMs;
 
   /**
@@ -129,8 +130,8 @@ public final class ScriptedKeeper implements AutoCloseable {
     EarlierStore.putManifest(store, DeadLetterRecord.topicFor(topic), manifest);
   }
 
-  private static Keeper.Config configOf(String topic, Manifest manifest) {
-    return new Keeper.Config(topic, SELF, manifest, 0, message -> true, ms -> START_MS + ms);
+  private static KeeperConfig configOf(String topic, Manifest manifest) {
+    return new KeeperConfig(topic, SELF, manifest, 0, message -> true, ms -> START_MS + ms);
   }
 
   public void declare(String topic) {
@@ -199,22 +200,22 @@ public final class ScriptedKeeper implements AutoCloseable {
   private void runOneSecond() {
     for (int tick = 0; tick < 4; tick++) {
       nowMs += 250;
-      List<KeeperHost.Timer> due = List.copyOf(ticks);
+      List<KeeperTimer> due = List.copyOf(ticks);
       ticks.clear();
       due.forEach(timer -> step(new In.Fired<>(timer)));
     }
   }
 
-  private void step(In<KeeperPeer.Command, Envelope, KeeperHost.Timer> in) {
-    var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
+  private void step(In<KeeperPeer.Command, Envelope, KeeperTimer> in) {
+    var out = new Outbox<Envelope, KeeperTimer, TaggedEvent>();
     peer.handle(in, nowMs, out);
     for (var effect : out.effects()) {
       switch (effect) {
         case Out.Send(PeerId to, Envelope envelope) -> sent.add(envelope.message());
-        case Out.After(long delayMs, KeeperHost.Timer timer) when delayMs == 0 ->
+        case Out.After(long delayMs, KeeperTimer timer) when delayMs == 0 ->
             step(new In.Fired<>(timer));
-        case Out.After(long delayMs, KeeperHost.Timer timer) -> ticks.add(timer);
-        case Out.Emit(KeeperHost.Event event) ->
+        case Out.After(long delayMs, KeeperTimer timer) -> ticks.add(timer);
+        case Out.Emit(TaggedEvent event) ->
             assertThat(event.event())
                 .isNotInstanceOfAny(KeeperEvent.Loss.class, KeeperEvent.Failed.class);
         default -> {}

@@ -7,9 +7,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.KeeperPeer;
-import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperConfig;
 import io.kaiku.durable.core.keeper.KeeperEvent;
-import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.KeeperTimer;
+import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
@@ -157,7 +158,7 @@ class OrderedYearSimTest {
     for (int minute = 0; minute < MINUTES_PER_DAY; minute++) {
       nowMs += 60_000;
       if (minute % 30 == 0) {
-        step(new In.Fired<>(new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.TICK)));
+        step(new In.Fired<>(new KeeperTimer(Envelope.GROUP, KeeperTimer.Kind.TICK)));
         // An idle topic leaves its retention clock to the kernel's write-back, which SimDisk lacks.
         store.topic(DeadLetterRecord.topicFor(TOPIC)).syncState();
       }
@@ -257,7 +258,7 @@ class OrderedYearSimTest {
             List.of(),
             (peer, request) -> peer.equals(SELF),
             (topic, manifest) ->
-                new Keeper.Config(
+                new KeeperConfig(
                     topic, SELF, manifest, 0, message -> true, OrderedYearSimTest::clockMs),
             () -> {
               throw new AssertionError("it has no table");
@@ -282,17 +283,16 @@ class OrderedYearSimTest {
   }
 
   /** Handles an input and the timers without a delay that follow, and returns what is sent. */
-  private List<DurableMessage> step(In<KeeperPeer.Command, Envelope, KeeperHost.Timer> in) {
-    var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
+  private List<DurableMessage> step(In<KeeperPeer.Command, Envelope, KeeperTimer> in) {
+    var out = new Outbox<Envelope, KeeperTimer, TaggedEvent>();
     keeper.handle(in, nowMs, out);
     List<DurableMessage> sent = new ArrayList<>();
     for (var effect : out.effects()) {
       if (effect instanceof Out.Send(PeerId to, Envelope envelope)) {
         sent.add(envelope.message());
-      } else if (effect instanceof Out.After(long delayMs, KeeperHost.Timer timer)
-          && delayMs == 0) {
+      } else if (effect instanceof Out.After(long delayMs, KeeperTimer timer) && delayMs == 0) {
         sent.addAll(step(new In.Fired<>(timer)));
-      } else if (effect instanceof Out.Emit(KeeperHost.Event event)) {
+      } else if (effect instanceof Out.Emit(TaggedEvent event)) {
         assertThat(event.event())
             .isInstanceOfAny(KeeperEvent.Changed.class, KeeperEvent.Notice.class);
       }

@@ -8,9 +8,10 @@ import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.CataloguePolicy;
 import io.kaiku.durable.core.group.KeeperPeer;
 import io.kaiku.durable.core.group.StoppedKeeper;
-import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperConfig;
 import io.kaiku.durable.core.keeper.KeeperEvent;
-import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.KeeperTimer;
+import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
@@ -112,7 +113,7 @@ class ReplicatedYearSimTest {
       nowMs += 1_000;
       sites.forEach(
           site ->
-              site.step(new In.Fired<>(new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.TICK))));
+              site.step(new In.Fired<>(new KeeperTimer(Envelope.GROUP, KeeperTimer.Kind.TICK))));
       while (!pending.isEmpty()) {
         pending.remove().run();
       }
@@ -172,7 +173,7 @@ class ReplicatedYearSimTest {
               List.of(),
               this,
               (topic, manifest) ->
-                  new Keeper.Config(
+                  new KeeperConfig(
                       topic, id, manifest, 0, message -> true, ReplicatedYearSimTest::clockMs),
               () -> {
                 throw new AssertionError("it has no table");
@@ -206,16 +207,15 @@ class ReplicatedYearSimTest {
       step(new In.Received<>(from, envelope));
     }
 
-    void step(In<KeeperPeer.Command, Envelope, KeeperHost.Timer> in) {
-      var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
+    void step(In<KeeperPeer.Command, Envelope, KeeperTimer> in) {
+      var out = new Outbox<Envelope, KeeperTimer, TaggedEvent>();
       keeper.handle(in, nowMs, out);
       for (var effect : out.effects()) {
         if (effect instanceof Out.Send(PeerId to, Envelope envelope)) {
           send(to, envelope);
-        } else if (effect instanceof Out.After(long delayMs, KeeperHost.Timer timer)
-            && delayMs == 0) {
+        } else if (effect instanceof Out.After(long delayMs, KeeperTimer timer) && delayMs == 0) {
           step(new In.Fired<>(timer));
-        } else if (effect instanceof Out.Emit(KeeperHost.Event event)) {
+        } else if (effect instanceof Out.Emit(TaggedEvent event)) {
           assertThat(event.event())
               .isNotInstanceOfAny(
                   KeeperEvent.Loss.class, KeeperEvent.Rejected.class, KeeperEvent.Failed.class);

@@ -5,9 +5,10 @@ import io.kaiku.durable.core.group.CataloguePolicy;
 import io.kaiku.durable.core.group.GroupLog;
 import io.kaiku.durable.core.group.KeeperPeer;
 import io.kaiku.durable.core.group.StoppedKeeper;
-import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperConfig;
 import io.kaiku.durable.core.keeper.KeeperEvent;
-import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.KeeperTimer;
+import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.CatalogueRequest;
 import io.kaiku.durable.core.rpc.DurableMessage;
@@ -46,7 +47,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** A keeper with the real log store on a simulated disk. */
-final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, KeeperHost.Event> {
+final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperTimer, TaggedEvent> {
   private static final LogStore.Options SMALL = new LogStore.Options(8 << 10, 64 << 10, 1 << 20);
 
   final List<KeeperEvent> events = new ArrayList<>();
@@ -157,8 +158,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   }
 
   @Override
-  Machine<KeeperPeer.Command, Envelope, KeeperHost.Timer, KeeperHost.Event> create(
-      RandomGenerator random) {
+  Machine<KeeperPeer.Command, Envelope, KeeperTimer, TaggedEvent> create(RandomGenerator random) {
     log = null;
     hasFailed = false;
     store = LogStore.open(disk, random, SMALL);
@@ -194,8 +194,8 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
     };
   }
 
-  private Keeper.Config configOf(String name, Manifest rules) {
-    return new Keeper.Config(name, id, rules, world.leaseDelayMs, this::isSigned, this::clockMs);
+  private KeeperConfig configOf(String name, Manifest rules) {
+    return new KeeperConfig(name, id, rules, world.leaseDelayMs, this::isSigned, this::clockMs);
   }
 
   private boolean isSigned(GossipMessage message) {
@@ -234,7 +234,7 @@ final class SimKeeper extends SimProcess<KeeperPeer.Command, KeeperHost.Timer, K
   }
 
   @Override
-  void onEvent(KeeperHost.Event event) {
+  void onEvent(TaggedEvent event) {
     events.add(event.event());
     hasFailed |= event.event() instanceof KeeperEvent.Failed;
   }

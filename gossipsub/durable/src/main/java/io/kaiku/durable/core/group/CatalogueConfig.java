@@ -1,6 +1,6 @@
 package io.kaiku.durable.core.group;
 
-import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperConfig;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -34,7 +34,7 @@ public record CatalogueConfig(
     SortedMap<String, Configured> configured,
     List<String> prefixes,
     CataloguePolicy policy,
-    BiFunction<String, Manifest, Keeper.Config> topicConfigs,
+    BiFunction<String, Manifest, KeeperConfig> topicConfigs,
     Supplier<MessageAuthor> author,
     LongUnaryOperator clock,
     GroupLog.@Nullable Factory logs,

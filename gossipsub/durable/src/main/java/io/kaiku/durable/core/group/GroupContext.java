@@ -3,8 +3,10 @@ package io.kaiku.durable.core.group;
 import io.kaiku.durable.core.keeper.GroupView;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.KeeperTimer;
 import io.kaiku.durable.core.keeper.OrderedTopics;
 import io.kaiku.durable.core.keeper.StoredCatalogue;
+import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DurableMessage;
@@ -54,7 +56,7 @@ final class GroupContext implements GroupView {
   final KeeperHost host;
   final OrderedTopics topics;
   final StoredCatalogue catalogue;
-  final Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out = new Outbox<>();
+  final Outbox<Envelope, KeeperTimer, TaggedEvent> out = new Outbox<>();
   final Map<PeerId, Contact> contacts = new TreeMap<>();
   final Checkpoints checkpoints = new Checkpoints(this);
   final SharedLimits limits = new SharedLimits(this);
@@ -424,7 +426,7 @@ final class GroupContext implements GroupView {
   }
 
   void emit(String topic, KeeperEvent event) {
-    out.emit(new KeeperHost.Event(topic, event));
+    out.emit(new TaggedEvent(topic, event));
   }
 
   /** Emits a warning about a topic, unless it has recently done so. */

@@ -1,8 +1,9 @@
 package io.kaiku.durable.core.group;
 
-import io.kaiku.durable.core.keeper.Keeper;
 import io.kaiku.durable.core.keeper.KeeperEvent;
 import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.KeeperTimer;
+import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.order.LogCommand;
 import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.order.Sequencer;
@@ -53,7 +54,7 @@ import org.jspecify.annotations.Nullable;
  * thread that may block.
  */
 public final class KeeperPeer
-    implements Machine<KeeperPeer.Command, Envelope, KeeperHost.Timer, KeeperHost.Event> {
+    implements Machine<KeeperPeer.Command, Envelope, KeeperTimer, TaggedEvent> {
   /**
    * The most bytes of entries that one round applies, so that a long replay does not hold up
    * readers and leases.
@@ -168,9 +169,9 @@ public final class KeeperPeer
 
   @Override
   public void handle(
-      In<Command, Envelope, KeeperHost.Timer> in,
+      In<Command, Envelope, KeeperTimer> in,
       long nowMs,
-      Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event> out) {
+      Outbox<Envelope, KeeperTimer, TaggedEvent> out) {
     context.beginStep(nowMs);
     try {
       dispatch(in);
@@ -183,9 +184,9 @@ public final class KeeperPeer
         effect -> {
           switch (effect) {
             case Out.Send(PeerId to, Envelope message) -> out.send(to, message);
-            case Out.After(long delayMs, KeeperHost.Timer timer) -> out.after(delayMs, timer);
+            case Out.After(long delayMs, KeeperTimer timer) -> out.after(delayMs, timer);
             case Out.Dial(PeerId peer) -> out.dial(peer);
-            case Out.Emit(KeeperHost.Event event) -> {
+            case Out.Emit(TaggedEvent event) -> {
               if (event.event() instanceof KeeperEvent.Failed) {
                 abort();
               }
@@ -196,7 +197,7 @@ public final class KeeperPeer
         });
   }
 
-  private void dispatch(In<Command, Envelope, KeeperHost.Timer> in) {
+  private void dispatch(In<Command, Envelope, KeeperTimer> in) {
     switch (in) {
       case In.Do(Command command) when command == Command.WAKE -> round();
       case In.Do(Command command) when command == Command.RESIGN -> reconfiguration.resign();
@@ -207,8 +208,8 @@ public final class KeeperPeer
         context.host.handle(in);
         tick();
       }
-      case In.Fired(KeeperHost.Timer timer) when timer.topic().equals(Envelope.GROUP) -> {
-        if (timer.timer() == Keeper.Timer.SYNC) {
+      case In.Fired(KeeperTimer timer) when timer.topic().equals(Envelope.GROUP) -> {
+        if (timer.kind() == KeeperTimer.Kind.SYNC) {
           roundDueMs = Long.MAX_VALUE;
           round();
         } else {
@@ -253,10 +254,7 @@ public final class KeeperPeer
       case DurableMessage.IdleCheck() -> exchange.onIdleCheck(from);
       case DurableMessage.IdleReport report -> exchange.onIdleReport(from, report);
       case Renew request -> {
-        context.send(
-            from,
-            Envelope.GROUP,
-            context.host.quiescent.onRenew(from, request, this::isServing, context.nowMs));
+        context.send(from, Envelope.GROUP, context.host.onRenew(from, request, this::isServing));
         return;
       }
       case Append request when isOrdered -> admission.onAppend(topic, from, null, request);
@@ -323,12 +321,12 @@ public final class KeeperPeer
   private void scheduleRound(long delayMs) {
     if (context.nowMs + delayMs < roundDueMs) {
       roundDueMs = context.nowMs + delayMs;
-      context.out.after(delayMs, new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.SYNC));
+      context.out.after(delayMs, new KeeperTimer(Envelope.GROUP, KeeperTimer.Kind.SYNC));
     }
   }
 
   private void tick() {
-    context.out.after(KeeperHost.TICK_MS, new KeeperHost.Timer(Envelope.GROUP, Keeper.Timer.TICK));
+    context.out.after(KeeperHost.TICK_MS, new KeeperTimer(Envelope.GROUP, KeeperTimer.Kind.TICK));
     context.pace.tick(context.nowMs);
     updateHalt();
     pulses.tick();
@@ -366,7 +364,7 @@ public final class KeeperPeer
 
   private void upkeep() {
     context.store.sync(List.of()); // This keeps the session of a database alive.
-    context.host.quiescent.sweep(context.nowMs);
+    context.host.sweep();
     settings.apply();
     Sequencer sequencer = context.leading();
     if (sequencer != null
@@ -549,7 +547,7 @@ public final class KeeperPeer
     return context.host.keeps(topic);
   }
 
-  /** Returns the state of a topic that it keeps; see {@link Keeper#status}. */
+  /** Returns the state of a topic that it keeps; see {@link KeeperHost#status}. */
   public KeeperStatus status(String topic) {
     return context.host.status(topic);
   }

@@ -1,8 +1,8 @@
 package io.kaiku.durable.core.group;
 
-import io.kaiku.durable.core.keeper.Keeper;
+import io.kaiku.durable.core.keeper.KeeperConfig;
 import io.kaiku.durable.core.keeper.KeeperEvent;
-import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupPlan;
@@ -138,7 +138,7 @@ public final class StoppedKeeper {
       losses.add("the log does not fit the store, so not all of it was applied");
     }
     for (var effect : context.out.effects()) {
-      if (effect instanceof Out.Emit(KeeperHost.Event(String topic, KeeperEvent.Loss(String text)))
+      if (effect instanceof Out.Emit(TaggedEvent(String topic, KeeperEvent.Loss(String text)))
           && !topic.equals(Envelope.GROUP)) {
         losses.add("topic " + topic + ": " + text);
       }
@@ -190,7 +190,7 @@ public final class StoppedKeeper {
             List.of(),
             (peer, request) -> false,
             (topic, manifest) ->
-                new Keeper.Config(topic, self, manifest, 0, message -> false, nowMs -> clockMs),
+                new KeeperConfig(topic, self, manifest, 0, message -> false, nowMs -> clockMs),
             () -> {
               throw new IllegalStateException("a stopped keeper signs nothing");
             },

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.KeptBatch;
@@ -16,7 +17,10 @@ import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Checks new batches against the rights and limits of a topic, and writes them to the store. */
@@ -36,7 +40,7 @@ final class Appender {
 
   private final KeeperContext context;
   private final StreamIndex streams;
-  final Limit quotaLimit;
+  private final Limit quotaLimit;
 
   private final long maxDeadLetters;
   private long fullUntilMs = Long.MIN_VALUE;
@@ -63,11 +67,14 @@ final class Appender {
   /** Returns the usage of the limits at which batches are refused. */
   List<Limit.Usage> usage() {
     List<Limit.Usage> usage = new ArrayList<>(context.order.usage());
+    if (context.isPostbox && !context.order.isSealed()) {
+      usage.add(new Limit.Usage(Limit.RECIPIENTS, streams.all().size(), StreamIndex.MAX_STREAMS));
+    }
     if (context.manifest.table() == null ? maxLogBytes() < Long.MAX_VALUE : isOverSizeLimit()) {
       usage.add(new Limit.Usage(Limit.SIZE, streams.retainedBytes(), maxLogBytes()));
     }
     if (quota() > 0) {
-      usage.add(streams.highestUsage(quotaLimit, context.order::eventsOf, quota()));
+      usage.add(highestUsage());
     }
     return usage;
   }
@@ -82,8 +89,36 @@ final class Appender {
     return isOverQuota(publisher, 0) ? quotaLimit.refusal() : null;
   }
 
-  boolean isOverQuota(PeerId publisher, long admitted) {
-    return quota() > 0 && context.order.eventsOf(publisher) + admitted >= quota();
+  private boolean isOverQuota(PeerId publisher, long admitted) {
+    return quota() > 0 && eventsOf(publisher) + admitted >= quota();
+  }
+
+  /** Returns how many events of a publisher count against its quota. */
+  private long eventsOf(PeerId author) {
+    if (context.order.isSealed()) {
+      return 0;
+    }
+    TopicTables tables = context.group.tablesOf(context.topic);
+    return tables == null ? streams.eventsOf(author) : tables.eventsOf(author, context.horizonMs);
+  }
+
+  /** Returns the publishers whose events count against a quota. */
+  private Set<PeerId> authors() {
+    if (context.order.isSealed()) {
+      return Collections.emptySet();
+    }
+    TopicTables tables = context.group.tablesOf(context.topic);
+    return tables == null ? streams.authors() : tables.authors();
+  }
+
+  /** Returns the usage of the publisher that is nearest to its quota. */
+  private Limit.Usage highestUsage() {
+    return authors().stream()
+        .map(author -> Map.entry(author, eventsOf(author)))
+        .max(Map.Entry.comparingByValue())
+        .map(
+            most -> new Limit.Usage(quotaLimit, most.getValue(), quota(), most.getKey().toString()))
+        .orElse(new Limit.Usage(quotaLimit, 0, quota()));
   }
 
   /**
@@ -170,7 +205,7 @@ final class Appender {
     if (context.nowMs < fullUntilMs) {
       return Refusal.DISK_FULL;
     }
-    return context.order.refusal();
+    return context.order.refusal(context.manifest);
   }
 
   boolean isOverSizeLimit() {
@@ -221,7 +256,7 @@ final class Appender {
 
   void onFull(StoreException.Full cause) {
     if (context.nowMs >= fullUntilMs) {
-      context.out.emit(new KeeperEvent.Full(String.valueOf(cause.getMessage())));
+      context.out.emitFull(cause);
     }
     fullUntilMs = context.nowMs + FULL_MS;
   }

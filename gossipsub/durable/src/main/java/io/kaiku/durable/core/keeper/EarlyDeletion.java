@@ -26,7 +26,6 @@ final class EarlyDeletion {
 
   private final KeeperContext context;
   private final StreamIndex streams;
-  private final GroupView group;
 
   /** The events that it is deleting, and the time of the newest. */
   private Map<StreamId, Ranges> deleting = Collections.emptyMap();
@@ -39,17 +38,16 @@ final class EarlyDeletion {
   private long leftEvents;
   private long pausedUntilMs = Long.MIN_VALUE;
 
-  EarlyDeletion(KeeperContext context, StreamIndex streams, GroupView group) {
+  EarlyDeletion(KeeperContext context, StreamIndex streams) {
     this.context = context;
     this.streams = streams;
-    this.group = group;
   }
 
   void run() {
     if (deleting.isEmpty()) {
       begin();
     }
-    if (deleting.isEmpty() || group.deletableBeforeMs(newestMs + 1) <= newestMs) {
+    if (deleting.isEmpty() || context.group.deletableBeforeMs(newestMs + 1) <= newestMs) {
       return;
     }
     // The numbers must be durable before their batches are deleted.
@@ -67,12 +65,12 @@ final class EarlyDeletion {
   }
 
   private void begin() {
-    TopicSpec.Options options = group.optionsOf(context.topic);
+    TopicSpec.Options options = context.group.optionsOf(context.topic);
     boolean isTrimmed =
         !options.trimming().equals(Trimming.NONE) || context.manifest.table() != null;
     Map<StreamId, Ranges> gone = new TreeMap<>();
     long stored = 0;
-    for (StreamIndex.KeptStream stream : streams.all()) {
+    for (KeptStream stream : streams.all()) {
       stored += stream.synced.count();
       if (isTrimmed || options.purged() > 0 || !stream.removed.unneeded().isEmpty()) {
         gone.put(stream.id, stream.gone);
@@ -93,7 +91,7 @@ final class EarlyDeletion {
 
   /** The disk of a table must stay in proportion to its rows. */
   private long urgentBytes() {
-    TopicTables tables = group.tablesOf(context.topic);
+    TopicTables tables = context.group.tablesOf(context.topic);
     RowTable rows = tables == null ? null : tables.rows();
     return rows == null ? URGENT_BYTES : Math.max(MIN_TABLE_BYTES, RowServer.deletionUnitOf(rows));
   }

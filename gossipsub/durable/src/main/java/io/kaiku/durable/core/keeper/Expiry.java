@@ -29,6 +29,8 @@ final class Expiry {
   private final SubscriptionTable subscriptions;
   private final StreamIndex streams;
   private final Holds holds;
+  private final RowServer rows;
+  private final EarlyDeletion earlyDeletion;
 
   /** When the horizon was last seen not to lie in the future. */
   private long plausibleMs;
@@ -38,8 +40,11 @@ final class Expiry {
       RetentionClock clock,
       StreamIndex streams,
       SubscriptionTable subscriptions,
-      Holds holds) {
+      Holds holds,
+      RowServer rows) {
     this.holds = holds;
+    this.rows = rows;
+    this.earlyDeletion = new EarlyDeletion(context, streams);
     this.context = context;
     this.clock = clock;
     this.streams = streams;
@@ -51,7 +56,7 @@ final class Expiry {
     return proposalAt(context.clockMs);
   }
 
-  long proposalAt(long clockMs) {
+  private long proposalAt(long clockMs) {
     Manifest.Retention retention = context.manifest.retention();
     long byAge =
         Math.clamp(
@@ -85,7 +90,7 @@ final class Expiry {
       context.store.limitDeletionUnit(
           retention.discardsOldest() ? retention.maxBytes() / DISCARD_UNITS : Long.MAX_VALUE);
     }
-    long beforeMs = context.order.agreeOnHorizon(this);
+    long beforeMs = context.order.isSealed() ? context.horizonMs : agreeOnHorizon();
     Map<StreamId, Long> expiring = context.store.expiring(beforeMs);
     if (!expiring.isEmpty()) {
       // The numbers must be durable before their batches are deleted, or readers could not count
@@ -100,8 +105,28 @@ final class Expiry {
     clock.saveIfDue();
   }
 
+  /**
+   * Moves the horizon as far as the keepers agree, and returns the time before which batches are
+   * deleted. The keepers hold the same events, so they need to agree only on the time.
+   */
+  private long agreeOnHorizon() {
+    long agreedMs = context.group.agreedClockMs();
+    if (agreedMs > 0) {
+      moveHorizon(proposalAt(Math.min(agreedMs, context.clockMs)));
+    }
+    // A stream can expire before this keeper has copied any of its events.
+    for (KeptStream stream : streams.all()) {
+      if (stream.lastMs < context.horizonMs && context.store.held(stream.id).isEmpty()) {
+        streams.markGone(stream, Ranges.of(1, stream.stable));
+      }
+    }
+    rows.release(holds);
+    earlyDeletion.run();
+    return context.group.deletableBeforeMs(context.horizonMs);
+  }
+
   private void markGone(StreamId id, long last) {
-    StreamIndex.KeptStream stream = streams.getOrAdd(id);
+    KeptStream stream = streams.getOrAdd(id);
     streams.markGone(stream, streams.withinLimit(stream, Ranges.of(1, last)));
   }
 
@@ -116,7 +141,7 @@ final class Expiry {
     }
   }
 
-  void moveHorizon(long agreedMs) {
+  private void moveHorizon(long agreedMs) {
     if (agreedMs >= context.horizonMs) {
       context.horizonMs = agreedMs;
     } else if (context.isFuture(context.horizonMs)

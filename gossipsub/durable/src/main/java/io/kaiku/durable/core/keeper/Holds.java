@@ -1,11 +1,14 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.Manifest;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the oldest event of a topic that a subscription, another site or an open dead letter still
@@ -27,6 +30,9 @@ final class Holds {
   private final Trimmer trimmer;
   private final OpenLetters letters;
 
+  /** In a topic of dead letters, the holds of their topic. */
+  private final Supplier<@Nullable Holds> sibling;
+
   private List<Hold> oldest = List.of();
   private long neededFromMs;
 
@@ -43,13 +49,15 @@ final class Holds {
       StreamIndex streams,
       SubscriptionTable subscriptions,
       Replicator replicator,
-      Trimmer trimmer) {
+      Trimmer trimmer,
+      Supplier<@Nullable Holds> sibling) {
+    this.sibling = sibling;
     this.trimmer = trimmer;
     this.context = context;
     this.streams = streams;
     this.subscriptions = subscriptions;
     this.replicator = replicator;
-    this.letters = new OpenLetters(context, subscriptions);
+    this.letters = new OpenLetters(context, streams, subscriptions);
   }
 
   /** Returns a time before which no event is needed. */
@@ -82,6 +90,21 @@ final class Holds {
   /** Returns the oldest holds that have lasted for half of the topic's age, the oldest first. */
   List<Hold> oldest() {
     return oldest;
+  }
+
+  /** Returns the events that the other sites of a replicated topic have yet to import. */
+  List<Hold> holdsOfSites() {
+    TopicTables tables = context.group.tablesOf(context.topic);
+    return context.manifest.site().others().stream()
+        .map(
+            site ->
+                new Hold(
+                    Hold.Kind.SITE,
+                    site,
+                    tables == null
+                        ? Hold.UNKNOWN_MS
+                        : new OriginIndex(context, streams, tables).neededFromMs(site)))
+        .toList();
   }
 
   long openLetters() {
@@ -148,8 +171,8 @@ final class Holds {
       subscriptions.keepAlive(subscription, Math.min(timeMs, sinceMs));
     }
     if (DeadLetterRecord.isDeadLetters(context.topic)) {
-      Keeper origin = context.sibling();
-      holds.addAll(origin == null ? List.of() : origin.holds.letters.holdsOnLetters());
+      Holds origin = sibling.get();
+      holds.addAll(origin == null ? List.of() : origin.letters.holdsOnLetters());
     } else {
       holds.addAll(letters.holdsOnEvents());
       // The search of a site's place reads records, which a topic that is known to be young is
@@ -157,7 +180,7 @@ final class Holds {
       if (context.manifest.site().isReplicated()
           && (streams.oldestMsAfter(stream -> 0) < reportedBeforeMs
               || streams.all().stream().anyMatch(stream -> !stream.lacking().isEmpty()))) {
-        holds.addAll(context.order.holdsOfSites());
+        holds.addAll(holdsOfSites());
       }
     }
     return holds;

@@ -1,5 +1,6 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
@@ -15,7 +16,6 @@ import io.kaiku.durable.core.rpc.DurableMessage.Locate;
 import io.kaiku.durable.core.rpc.DurableMessage.Located;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
-import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesced;
 import io.kaiku.durable.core.rpc.DurableMessage.Read;
@@ -23,51 +23,42 @@ import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.DurableMessage.ReplicaChanges;
 import io.kaiku.durable.core.rpc.DurableMessage.Report;
 import io.kaiku.durable.core.rpc.Envelope;
-import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.rpc.Trimming;
-import io.kaiku.durable.core.rpc.ValueEncoder;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.proto.Wire;
-import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.PeerLink;
-import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.function.LongUnaryOperator;
-import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores and replicates one durable topic, and serves its readers. Its {@link Order} gives it the
- * batches.
+ * Stores and replicates one durable topic, and serves its readers. Its {@link TopicOrder} decides
+ * which events are stable.
  *
  * <p>It calls its store directly, so it must run on a thread that may block. Requests only write.
  * One sync follows for all that have arrived, and only then is an event announced or a request
  * answered (see {@link StateSync}).
  */
-public final class Keeper {
+final class Keeper {
 
   private static final long EXPIRY_MS = 1_000;
   private static final long GIVE_UP_TIMEOUT_MS = 10_000;
 
   /** Offsets are forgotten in two rounds, which must fit between daily restarts. */
   private static final long FORGET_MS = 4 * 3_600_000;
-
-  /** How long a status is reused if it takes many lookups in the store. */
-  private static final long STATUS_MS = 1_000;
-
-  private static final int MAX_CHEAP_LOOKUPS = 256;
 
   /** The time in which the scrub verifies all batches. */
   private static final long SCRUB_PASS_MS = 86_400_000;
@@ -82,26 +73,27 @@ public final class Keeper {
   final KeeperContext context;
   final StreamIndex streams;
   final Appender appender;
+  final TopicWriter records;
+  final RowCleaner cleaner;
   final Replicator replicator;
   private final LongUnaryOperator clock;
 
   final KeeperAccess lists;
   final SubscriptionTable subscriptions;
   private final RequestGuard requests;
-  private final RetentionClock retentionClock;
   final Trimmer trimmer;
   final TrimLimits limits;
-  final Holds holds;
+  private final Holds holds;
   private final Expiry expiry;
   private final WarningLog warnings;
-  final ReadServer reads;
-  private final QuiescentMembers quiescent;
+  private final ReadServer reads;
   private final StateSync state;
-  private final IntSupplier activeTopics;
+  private final GrantServer grants;
+  private final RowServer rows;
+  private final StatusReporter reporter;
+  private final Shared shared;
   private final Map<StreamId, Ranges> givingUp = new LinkedHashMap<>();
   private long giveUpMs;
-  private @Nullable KeeperStatus recentStatus;
-  private long recentStatusMs;
   private boolean syncScheduled;
 
   /** Whether trimming has left records for its next step. */
@@ -114,91 +106,81 @@ public final class Keeper {
   private long forgetDueMs;
   private long scrubDueMs = Long.MIN_VALUE;
 
-  /** The timers of a keeper. */
-  public enum Timer {
-    TICK,
-    SYNC,
-    /** Checks whether a sync in the background has ended. */
-    POLL
-  }
-
   /**
-   * The configuration of a keeper.
+   * What the keepers of one store share.
    *
-   * @param leaseDelayMs how long one of several keepers grants no new lease after its start
-   * @param clock converts the monotonic time of a step into the time of day
-   * @param maxDeadLetters the quota of each peer in a topic of dead letters, or 0 for the default
+   * @param activeTopics returns the number of ordered topics that are in use
+   * @param keepers returns the keeper of a topic, or null
    */
-  public record Config(
-      String topic,
-      PeerId self,
-      Manifest manifest,
-      long leaseDelayMs,
-      Predicate<GossipMessage> isSigned,
-      LongUnaryOperator clock,
-      long maxDeadLetters,
-      DeclaredAccess declared) {
-    /** Creates a configuration whose only access lists are those of the manifest. */
-    public Config(
-        String topic,
-        PeerId self,
-        Manifest manifest,
-        long leaseDelayMs,
-        Predicate<GossipMessage> isSigned,
-        LongUnaryOperator clock) {
-      this(topic, self, manifest, leaseDelayMs, isSigned, clock, 0, DeclaredAccess.NONE);
-    }
+  record Shared(
+      RandomGenerator random,
+      PageSizer<ReadServer.Client> pages,
+      QuiescentMembers quiescent,
+      IntSupplier activeTopics,
+      Function<String, @Nullable Keeper> keepers) {}
 
-    Config withLeaseDelayMs(long delayMs) {
-      return new Config(topic, self, manifest, delayMs, isSigned, clock, maxDeadLetters, declared);
-    }
-
-    /** Returns a copy that also enforces the lists that are set in code. */
-    public Config withDeclared(DeclaredAccess lists) {
-      return new Config(
-          topic, self, manifest, leaseDelayMs, isSigned, clock, maxDeadLetters, lists);
-    }
-  }
-
-  Keeper(
-      Config config,
-      KeeperContext context,
-      SavedState saved,
-      StreamIndex streams,
-      KeeperHost host) {
+  Keeper(KeeperConfig config, KeeperContext context, Shared shared) {
     this.context = context;
-    this.streams = streams;
-    clock = config.clock;
+    this.shared = shared;
+    clock = config.clock();
     state = new StateSync(context);
-    quiescent = host.quiescent;
-    activeTopics = host.activeUntilMs::size;
+    SavedState saved = context.load();
+    streams = new StreamIndex(context, () -> ofSibling(other -> other.streams));
     streams.load(saved);
-    lists = new KeeperAccess(context, streams, saved, config.declared);
-    appender = new Appender(context, streams, config.maxDeadLetters);
-
-    replicator = new Replicator(context, streams, appender, host.random.nextLong(1L << 40));
-    subscriptions = new SubscriptionTable(context, streams, saved, config.leaseDelayMs);
+    lists = new KeeperAccess(context, streams, saved, config.declared());
+    appender = new Appender(context, streams, config.maxDeadLetters());
+    records = new TopicWriter(context, streams, appender);
+    replicator =
+        new Replicator(context, streams, appender, records, shared.random.nextLong(1L << 40));
+    subscriptions = new SubscriptionTable(context, streams, saved);
+    grants = new GrantServer(context, subscriptions, config.leaseDelayMs());
     requests = new RequestGuard(context, subscriptions);
-    retentionClock = new RetentionClock(context, saved.clock);
+    var retentionClock = new RetentionClock(context, saved.clock);
     trimmer = new Trimmer(context, streams, subscriptions, replicator);
     limits = new TrimLimits(context, streams, trimmer);
-    holds = new Holds(context, streams, subscriptions, replicator, trimmer);
-    expiry = new Expiry(context, retentionClock, streams, subscriptions, holds);
-    warnings = new WarningLog(context, this::health);
+    holds =
+        new Holds(
+            context,
+            streams,
+            subscriptions,
+            replicator,
+            trimmer,
+            () -> ofSibling(other -> other.holds));
+    rows = new RowServer(context, streams);
+    cleaner = new RowCleaner(context, rows);
+    expiry = new Expiry(context, retentionClock, streams, subscriptions, holds, rows);
     reads =
         new ReadServer(
             context,
             streams,
             subscriptions,
             expiry,
-            host.pages,
-            host.random.nextLong(1, Long.MAX_VALUE));
+            shared.pages,
+            shared.random.nextLong(1, Long.MAX_VALUE));
+    reporter =
+        new StatusReporter(
+            context, streams, appender, replicator, subscriptions, reads, holds, retentionClock);
+    warnings = new WarningLog(context, reporter::health);
     expiryDueMs = context.nowMs;
     forgetDueMs = context.nowMs;
   }
 
+  /**
+   * Returns a part of the keeper of its dead letters, or if it keeps those, of their topic's
+   * keeper.
+   */
+  private <T> @Nullable T ofSibling(Function<Keeper, T> part) {
+    String topic = context.topic;
+    Keeper sibling =
+        shared.keepers.apply(
+            DeadLetterRecord.isDeadLetters(topic)
+                ? DeadLetterRecord.originOf(topic)
+                : DeadLetterRecord.topicFor(topic));
+    return sibling == null ? null : part.apply(sibling);
+  }
+
   /** Handles an input of its host. {@link #beginStep} must precede it. */
-  void handle(In<?, Envelope, KeeperHost.Timer> in) {
+  void handle(In<?, Envelope, KeeperTimer> in) {
     if (halt != null) {
       syncScheduled = false;
       state.onPollFired();
@@ -227,21 +209,6 @@ public final class Keeper {
     }
   }
 
-  /**
-   * Records that a quiescent member has nothing to read. Returns false if the store refuses that.
-   */
-  boolean recordUse(KeptSubscription subscription) {
-    long usedMs = subscriptions.nextUseMs(subscription);
-    if (usedMs == 0) {
-      return true;
-    }
-    state.requireInBackground();
-    Definition current = subscription.definition;
-    return subscriptions.commit(
-            new Progress(current.name(), current.generation(), usedMs, Collections.emptyMap()))
-        == null;
-  }
-
   boolean isHalted() {
     return halt != null;
   }
@@ -252,8 +219,8 @@ public final class Keeper {
   }
 
   /** Refuses a request whose state did not fit. Everything else goes on. */
-  private void onStateFull(In<?, Envelope, KeeperHost.Timer> in, StoreException.Full cause) {
-    context.out.emit(new KeeperEvent.Full(String.valueOf(cause.getMessage())));
+  private void onStateFull(In<?, Envelope, KeeperTimer> in, StoreException.Full cause) {
+    context.out.emitFull(cause);
     if (in instanceof In.Received(PeerId from, Envelope(String topic, DurableMessage message))) {
       refuse(from, message, Refusal.DISK_FULL);
       if (message instanceof Page || message instanceof PagePart) {
@@ -263,23 +230,23 @@ public final class Keeper {
     scheduleSync();
   }
 
-  private void dispatch(In<?, Envelope, KeeperHost.Timer> in) {
+  private void dispatch(In<?, Envelope, KeeperTimer> in) {
     switch (in) {
-      case In.Fired(KeeperHost.Timer timer) when timer.timer() == Timer.SYNC -> {
+      case In.Fired(KeeperTimer timer) when timer.kind() == KeeperTimer.Kind.SYNC -> {
         sync();
         return;
       }
-      case In.Fired(KeeperHost.Timer timer) when timer.timer() == Timer.POLL -> {
+      case In.Fired(KeeperTimer timer) when timer.kind() == KeeperTimer.Kind.POLL -> {
         state.onPollFired();
         if (!syncScheduled) {
           sync();
         }
         return;
       }
-      case In.Fired(KeeperHost.Timer timer) -> {
+      case In.Fired(KeeperTimer timer) -> {
         tick();
         // With nothing to make durable, a timer for each of many topics costs more than its sync.
-        if (!context.order.syncsBatches() && !syncScheduled && !state.isRequired()) {
+        if (!context.order.isSealed() && !syncScheduled && !state.isRequired()) {
           sync();
           return;
         }
@@ -298,7 +265,7 @@ public final class Keeper {
   void scheduleSync() {
     if (!syncScheduled) {
       syncScheduled = true;
-      context.out.after(0, Timer.SYNC);
+      context.out.after(0, KeeperTimer.Kind.SYNC);
     }
   }
 
@@ -322,8 +289,7 @@ public final class Keeper {
     switch (message) {
       case Describe request -> describe(from, request, appender.refusalFor(from));
       case Read request -> reads.onRead(from, request);
-      case DurableMessage.GetRow request ->
-          context.out.send(from, context.order.respondTo(request));
+      case DurableMessage.GetRow request -> context.out.send(from, rows.respondTo(request));
       case Page page -> onPage(from, page);
       case PagePart part -> replicator.onPart(from, part);
       case Inspect request -> inspect(from, request);
@@ -337,13 +303,14 @@ public final class Keeper {
         }
       }
       case Heartbeat request -> {
-        DurableMessage response = subscriptions.onHeartbeat(from, request);
+        DurableMessage response = grants.onHeartbeat(from, request);
         if (response != null) {
           state.respond(from, response);
         }
       }
       case Quiesce request -> {
-        if (quiescent.add(this, from, request)) {
+        var topic = new QuiescentMembers.Topic(context, subscriptions, reads, state);
+        if (shared.quiescent.add(topic, from, request)) {
           state.respond(from, new Quiesced(request.client(), request.request()));
         }
       }
@@ -425,14 +392,7 @@ public final class Keeper {
       beginGiveUp();
     }
     trim();
-    if (recentStatus == null
-        || context.nowMs - recentStatusMs >= STATUS_MS
-        || (1L + recentStatus.report().getSubscriptionsCount()) * streams.all().size()
-            <= MAX_CHEAP_LOOKUPS) {
-      recentStatus = status();
-      recentStatusMs = context.nowMs;
-    }
-    KeeperStatus status = recentStatus;
+    KeeperStatus status = reporter.recentStatus();
     if (!context.mayRead(from)) {
       status = status.withDetails(SubscriptionDetails::redacted);
     }
@@ -453,7 +413,7 @@ public final class Keeper {
       copySubscriptions(changes);
       // Trimming waits for polls before it removes an event.
       if (context.changes.latest() == before && context.order.trimming().equals(Trimming.NONE)) {
-        replicator.onRoutinePage(from, activeTopics.getAsInt());
+        replicator.onRoutinePage(from, shared.activeTopics.getAsInt());
       }
     }
   }
@@ -478,7 +438,8 @@ public final class Keeper {
   private void tick() {
 
     warnings.tick();
-    if (!context.order.writeWaiting()) {
+    records.writeWaiting();
+    if (records.unwrittenBytes() > 0) {
       givingUp.clear(); // Records that wait for space are still in the log.
     }
     trimmer.tick();
@@ -515,7 +476,7 @@ public final class Keeper {
 
   private void beginGiveUp() {
     givingUp.clear();
-    streams.all().forEach(stream -> givingUp.put(stream.id, streams.unavailable(stream)));
+    streams.all().forEach(stream -> givingUp.put(stream.id, stream.unavailable()));
     givingUp.values().removeIf(Ranges::isEmpty);
     giveUpMs = context.nowMs;
   }
@@ -529,9 +490,9 @@ public final class Keeper {
     } else {
       givingUp.forEach(
           (id, events) -> {
-            StreamIndex.KeptStream stream = streams.get(id);
+            KeptStream stream = streams.get(id);
             if (stream != null) {
-              streams.markGone(stream, events.intersect(streams.unavailable(stream)));
+              streams.markGone(stream, events.intersect(stream.unavailable()));
             }
           });
       givingUp.clear();
@@ -561,51 +522,10 @@ public final class Keeper {
     }
   }
 
-  /** Returns the manifest in effect. */
-  public Manifest manifest() {
-    return context.manifest;
-  }
-
   /** Returns the state as of the last step. It reads the index of each stream. */
-  public KeeperStatus status() {
-    if (halt != null) {
-      return KeeperStatus.unknown(context.manifest.version(), halt);
-    }
-    Wire.Health health = health();
-    Refusal refusal = appender.refusalForPublishers();
-    return new KeeperStatus(
-        context.manifest.version(),
-        refusal == null ? KeeperStatus.refusalOf(health) : refusal,
-        Wire.Report.newBuilder()
-            .setUpToDate(replicator.isUpToDate())
-            .setBytes(context.store.bytes())
-            .setStreams(streams.all().size())
-            .setHeld(streams.held())
-            .setOldestMs(streams.oldestMsAfter(stream -> 0))
-            .setBehind(count(StreamIndex.KeptStream::lacking))
-            .setUnavailable(count(streams::unavailable))
-            .setUnderReplicated(count(streams::underReplicated))
-            .addAllSubscriptions(subscriptions.status())
-            .setHealth(health)
-            .setLastOffset(context.order.lastOffset())
-            .setOffsets(
-                context.isPostbox ? Wire.OffsetReport.getDefaultInstance() : streams.offsets())
-            .addAllSites(context.order.sites())
-            .build());
-  }
-
-  private Wire.Health health() {
-    return Wire.Health.newBuilder()
-        .addAllUsage(ValueEncoder.usage(appender.usage()))
-        .addAllUsage(ValueEncoder.usage(subscriptions.usage()))
-        .addAllUsage(ValueEncoder.usage(List.of(reads.usage())))
-        .addAllHolds(holds.oldest().stream().map(Hold::toWire).toList())
-        .setOpenLetters(holds.openLetters())
-        .setClockLeadMs(retentionClock.leadMs())
-        .build();
-  }
-
-  private long count(Function<StreamIndex.KeptStream, Ranges> events) {
-    return streams.all().stream().map(events).mapToLong(Ranges::count).sum();
+  KeeperStatus status() {
+    return halt == null
+        ? reporter.status()
+        : KeeperStatus.unknown(context.manifest.version(), halt);
   }
 }

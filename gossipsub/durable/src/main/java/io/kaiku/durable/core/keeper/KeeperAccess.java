@@ -2,16 +2,11 @@ package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.Enforcement;
 import io.kaiku.durable.core.rpc.Manifest;
-import io.kaiku.durable.core.rpc.ValueDecoder;
-import io.kaiku.durable.core.rpc.ValueEncoder;
 import io.kaiku.durable.core.store.StoreException;
-import io.kaiku.durable.proto.Wire;
-import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Maintains the access lists that a keeper enforces: those of its manifest, and in place of a
@@ -22,40 +17,9 @@ final class KeeperAccess {
   private final KeeperContext context;
   private final DeclaredAccess declaration;
   private Manifest.Access configured;
-  private Saved state;
+  private SavedAccess state;
   private long readersDigest;
   private boolean unsaved;
-
-  /**
-   * The stored state.
-   *
-   * @param publishers the enforced list
-   * @param former see {@link Enforcement#formerPublishers}; the latest removal is first
-   */
-  record Saved(Manifest.Access declared, @Nullable List<PeerId> publishers, List<PeerId> former) {
-    static Saved fromWire(Wire.SavedAccess wire) throws MalformedException {
-      return new Saved(
-          new Manifest.Access(
-              listOf(wire.hasDeclaredPublishers(), wire.getDeclaredPublishers()),
-              listOf(wire.hasDeclaredReaders(), wire.getDeclaredReaders()),
-              null),
-          listOf(wire.hasPublishers(), wire.getPublishers()),
-          ValueDecoder.peers(wire.getFormerPublishersList()));
-    }
-
-    private static @Nullable List<PeerId> listOf(boolean isPresent, Wire.PeerList list)
-        throws MalformedException {
-      return isPresent ? ValueDecoder.peers(list.getPeersList()) : null;
-    }
-
-    Wire.SavedAccess toWire() {
-      var wire = Wire.SavedAccess.newBuilder().addAllFormerPublishers(ValueEncoder.peers(former));
-      ValueEncoder.setList(declared.publishers(), wire::setDeclaredPublishers);
-      ValueEncoder.setList(declared.readers(), wire::setDeclaredReaders);
-      ValueEncoder.setList(publishers, wire::setPublishers);
-      return wire.build();
-    }
-  }
 
   KeeperAccess(
       KeeperContext context, StreamIndex streams, SavedState saved, DeclaredAccess declaration) {
@@ -68,17 +32,18 @@ final class KeeperAccess {
     this.state =
         saved.access != null
             ? saved.access
-            : new Saved(Manifest.Access.OPEN, null, wasRestricted ? authorsOf(streams) : List.of());
-    declaration.onRestored(state.declared);
-    apply(state.declared);
+            : new SavedAccess(
+                Manifest.Access.OPEN, null, wasRestricted ? authorsOf(streams) : List.of());
+    declaration.onRestored(state.declared());
+    apply(state.declared());
   }
 
   /** Applies a new declaration, manifest or policy, and returns whether there was one. */
   @SuppressWarnings("ReferenceEquality") // It runs in each step, and the lists can be long.
   boolean refresh() {
-    Manifest.Access declared = Objects.requireNonNullElse(declaration.lists(), state.declared);
+    Manifest.Access declared = Objects.requireNonNullElse(declaration.lists(), state.declared());
     boolean isNewPolicy = context.rights.setPolicy(declaration.authorizer());
-    if (declared == state.declared && configured == context.manifest.access()) {
+    if (declared == state.declared() && configured == context.manifest.access()) {
       return isNewPolicy;
     }
     configured = context.manifest.access();
@@ -96,29 +61,30 @@ final class KeeperAccess {
     List<PeerId> publishers = context.access.publishers();
     List<PeerId> former =
         Stream.concat(
-                Stream.ofNullable(state.publishers).flatMap(List::stream), state.former.stream())
+                Stream.ofNullable(state.publishers()).flatMap(List::stream),
+                state.former().stream())
             .filter(peer -> publishers == null || !publishers.contains(peer))
             .distinct()
             .limit(Enforcement.MAX_FORMER_PUBLISHERS)
             .toList();
-    var next = new Saved(declared, publishers, former);
+    var next = new SavedAccess(declared, publishers, former);
     unsaved |= !next.equals(state);
     state = next;
   }
 
   List<PeerId> former() {
-    return state.former;
+    return state.former();
   }
 
   void addFormer(List<PeerId> authors) {
-    Saved before = state;
+    SavedAccess before = state;
     boolean wasUnsaved = unsaved;
     state =
-        new Saved(
-            state.declared,
-            state.publishers,
-            Stream.concat(state.former.stream(), authors.stream()).toList());
-    apply(state.declared);
+        new SavedAccess(
+            state.declared(),
+            state.publishers(),
+            Stream.concat(state.former().stream(), authors.stream()).toList());
+    apply(state.declared());
     unsaved = wasUnsaved || !state.equals(before);
   }
 
@@ -137,7 +103,7 @@ final class KeeperAccess {
         SavedState.putAccess(context.store, state);
         unsaved = false;
       } catch (StoreException.Full e) {
-        context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
+        context.out.emitFull(e);
       }
     }
   }
@@ -150,7 +116,7 @@ final class KeeperAccess {
     return new Enforcement(
         context.access.readers() != null,
         readersDigest,
-        state.publishers != null && context.mayRead(client) ? state.former : List.of(),
+        state.publishers() != null && context.mayRead(client) ? state.former() : List.of(),
         context.access.publishers() != null);
   }
 }

@@ -1,6 +1,5 @@
 package io.kaiku.durable.core.keeper;
 
-import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Mailbox;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -24,7 +23,8 @@ final class KeeperContext {
   /** The changes for other keepers. Only what is synced is recorded. */
   final ChangeLog<Change> changes = new ChangeLog<>();
 
-  final Order order;
+  final GroupView group;
+  final TopicOrder order;
   final TopicOutbox out;
 
   Manifest manifest;
@@ -43,8 +43,6 @@ final class KeeperContext {
    * clock was behind that time at the start. It deletes nothing.
    */
   long expiredByClockMs;
-
-  private final KeeperHost host;
 
   // Valid during a step.
   long nowMs;
@@ -66,20 +64,27 @@ final class KeeperContext {
   /** A change to a part of a {@link FailureTable}. */
   record FailureChange(String name, int part) implements Change {}
 
-  KeeperContext(Keeper.Config config, KeeperHost host, Order order) {
-    this.out = new TopicOutbox(config.topic(), host.out);
-    this.host = host;
-    this.order = order;
+  KeeperContext(
+      KeeperConfig config,
+      GroupView group,
+      TopicOrder.State state,
+      TopicStore store,
+      Bytes storeId,
+      TopicOutbox out,
+      long nowMs) {
     this.topic = config.topic();
+    this.out = out;
+    this.group = group;
+    this.order = new TopicOrder(topic, group, state);
     this.self = config.self();
     this.isPostbox = Mailbox.isPostbox(topic);
     this.manifest = config.manifest();
     this.access = manifest.access();
     this.rights = new KeeperRights(topic);
-    this.storeId = host.storeId;
-    this.store = host.store.topic(topic);
+    this.storeId = storeId;
+    this.store = store;
     this.isSigned = config.isSigned();
-    this.nowMs = host.nowMs;
+    this.nowMs = nowMs;
     this.clockMs = config.clock().applyAsLong(nowMs);
   }
 
@@ -105,6 +110,11 @@ final class KeeperContext {
     return !isPostbox || subscription.equals(peer.toString());
   }
 
+  /** Returns whether a peer is to hold all events, even if it is not yet in the manifest. */
+  boolean copiesTopic(PeerId peer) {
+    return manifest.isKeeper(peer) || order.isPlanned(peer);
+  }
+
   /** Returns whether a peer may see events. It reports no denial. */
   boolean mayRead(PeerId peer) {
     return rights.authorizer.allows(peer, rights.read);
@@ -118,21 +128,12 @@ final class KeeperContext {
   /** Returns whether new events would get a time that has already expired. */
   boolean isClockBehind() {
     return isFuture(earliestMs())
-        && earliestMs() > order.clockMs() + DurableMessage.MAX_CLOCK_LEAD_MS;
+        && earliestMs() > order.clockMs(clockMs) + DurableMessage.MAX_CLOCK_LEAD_MS;
   }
 
   /** Returns the earliest time that a new event may have. */
   long earliestMs() {
     return Math.max(horizonMs, expiredByClockMs);
-  }
-
-  /** Returns the keeper of its dead letters, or if it keeps those, the keeper of their topic. */
-  @Nullable Keeper sibling() {
-    String other =
-        DeadLetterRecord.isDeadLetters(topic)
-            ? DeadLetterRecord.originOf(topic)
-            : DeadLetterRecord.topicFor(topic);
-    return host.keeps(other) ? host.keeperOf(other) : null;
   }
 
   long forgetBeforeMs() {

@@ -5,6 +5,8 @@ import io.kaiku.durable.core.rpc.DeadLetterRecord;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Describe;
 import io.kaiku.durable.core.rpc.DurableMessage.Description;
+import io.kaiku.durable.core.rpc.DurableMessage.Renew;
+import io.kaiku.durable.core.rpc.DurableMessage.Renewed;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Manifest;
@@ -27,6 +29,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -50,20 +53,17 @@ public final class KeeperHost {
           "the topic is in the store but no longer kept, so its events cannot be read and never"
               + " expire; keep it again, or remove it from the stopped store");
 
-  public final QuiescentMembers quiescent = new QuiescentMembers();
+  final QuiescentMembers quiescent = new QuiescentMembers();
   final EventStore store;
-  final PageSizer<ReadServer.Client> pages = new PageSizer<>();
-  final Bytes storeId;
-  final RandomGenerator random;
-  final Outbox<Envelope, Timer, Event> out;
+  final Outbox<Envelope, KeeperTimer, TaggedEvent> out;
 
   /** The topics that are stored but not kept, without those of their dead letters. */
   final Set<String> abandoned = new TreeSet<>();
 
   /** No topic is in both maps between two steps. */
-  final Map<String, SealedOrder> sealed = new LinkedHashMap<>();
+  final Map<String, Keeper> sealed = new LinkedHashMap<>();
 
-  final NavigableMap<String, TopicOrder> byTopic = new TreeMap<>();
+  final NavigableMap<String, Keeper> byTopic = new TreeMap<>();
 
   /** The ordered topics that are in use. */
   final Map<String, Long> activeUntilMs = new LinkedHashMap<>();
@@ -75,21 +75,21 @@ public final class KeeperHost {
   final Set<String> unsynced = new LinkedHashSet<>();
 
   long nowMs;
+  private final Bytes storeId;
+  private final Keeper.Shared shared;
   private boolean hasStarted;
-
-  /** A timer of one topic. */
-  public record Timer(String topic, Keeper.Timer timer) {}
-
-  /** An event of one topic. */
-  public record Event(String topic, KeeperEvent event) {}
 
   /** Creates a host whose topics are yet to be opened. */
   public KeeperHost(
-      EventStore store, RandomGenerator random, long nowMs, Outbox<Envelope, Timer, Event> out) {
-    this.random = random;
+      EventStore store,
+      RandomGenerator random,
+      long nowMs,
+      Outbox<Envelope, KeeperTimer, TaggedEvent> out) {
     this.nowMs = nowMs;
     this.out = out;
     this.storeId = store.id();
+    this.shared =
+        new Keeper.Shared(random, new PageSizer<>(), quiescent, activeUntilMs::size, this::find);
     this.store = store;
     store.topics().stream()
         .filter(
@@ -100,12 +100,26 @@ public final class KeeperHost {
         .forEach(abandoned::add);
   }
 
-  void open(String topic, SealedOrder order) {
-    sealed.put(topic, order);
+  /** Creates the keeper of a topic, from what the store has of it. */
+  Keeper load(KeeperConfig config, GroupView group, TopicOrder.State state) {
+    var context =
+        new KeeperContext(
+            config,
+            group,
+            state,
+            store.topic(config.topic()),
+            storeId,
+            new TopicOutbox(config.topic(), out),
+            nowMs);
+    return new Keeper(config, context, shared);
+  }
+
+  void addSealed(String topic, Keeper keeper) {
+    sealed.put(topic, keeper);
     abandoned.remove(topic);
     if (hasStarted) {
       tick(topic);
-      out.emit(new Event(topic, new KeeperEvent.Changed()));
+      out.emit(new TaggedEvent(topic, new KeeperEvent.Changed()));
     }
   }
 
@@ -114,7 +128,7 @@ public final class KeeperHost {
   }
 
   /** Handles an input. Any command starts the timers. */
-  public void handle(In<?, Envelope, Timer> in) {
+  public void handle(In<?, Envelope, KeeperTimer> in) {
     switch (in) {
       case In.Received(PeerId from, Envelope(String topic, DurableMessage message)) -> {
         if (byTopic.containsKey(topic)) {
@@ -131,12 +145,14 @@ public final class KeeperHost {
                       request.client(), request.sentMs(), 0, storeId, Refusal.NOT_KEPT)));
         }
       }
-      case In.Fired(Timer timer) when timer.timer != Keeper.Timer.TICK && keeps(timer.topic) ->
-          step(timer.topic, in);
-      case In.Fired(Timer timer) when sealed.containsKey(timer.topic) -> tick(timer.topic);
+      case In.Fired(KeeperTimer timer)
+          when timer.kind() != KeeperTimer.Kind.TICK && keeps(timer.topic()) ->
+          step(timer.topic(), in);
+      case In.Fired(KeeperTimer timer) when sealed.containsKey(timer.topic()) ->
+          tick(timer.topic());
       case In.Do(var start) -> {
         hasStarted = true;
-        abandoned.forEach(topic -> out.emit(new Event(topic, ABANDONED)));
+        abandoned.forEach(topic -> out.emit(new TaggedEvent(topic, ABANDONED)));
         sealed.keySet().forEach(this::tick);
       }
       case In.PeerUp(PeerId peer, PeerLink link) -> {
@@ -152,15 +168,30 @@ public final class KeeperHost {
     }
   }
 
+  /**
+   * Renews quiescent members; see {@link QuiescentMembers#onRenew}.
+   *
+   * @param isServing returns whether the peer responds to the requests of a topic
+   */
+  public Renewed onRenew(PeerId from, Renew request, Predicate<String> isServing) {
+    return quiescent.onRenew(
+        from, request, topic -> isServing.test(topic) && !begin(topic).isHalted(), nowMs);
+  }
+
+  /** Forgets, from time to time, the quiescent members that have left or changed. */
+  public void sweep() {
+    quiescent.sweep(nowMs);
+  }
+
   void tick(String topic) {
-    var timer = new Timer(topic, Keeper.Timer.TICK);
+    var timer = new KeeperTimer(topic, KeeperTimer.Kind.TICK);
     if (sealed.containsKey(topic) && !keeperOf(topic).isHalted()) {
       out.after(TICK_MS, timer);
     }
     step(topic, new In.Fired<>(timer));
   }
 
-  private void step(String topic, In<?, Envelope, Timer> in) {
+  private void step(String topic, In<?, Envelope, KeeperTimer> in) {
     run(topic, keeper -> keeper.handle(in));
   }
 
@@ -185,8 +216,12 @@ public final class KeeperHost {
   }
 
   Keeper keeperOf(String topic) {
-    TopicOrder order = byTopic.get(topic);
-    return order != null ? order.keeper : Objects.requireNonNull(sealed.get(topic)).keeper;
+    return Objects.requireNonNull(find(topic));
+  }
+
+  private @Nullable Keeper find(String topic) {
+    Keeper ordered = byTopic.get(topic);
+    return ordered != null ? ordered : sealed.get(topic);
   }
 
   void remove(String topic) {
@@ -196,23 +231,26 @@ public final class KeeperHost {
     activeUntilMs.remove(topic);
     unsynced.remove(topic);
     changes.remove(topic);
-    out.emit(new Event(topic, new KeeperEvent.Changed()));
+    out.emit(new TaggedEvent(topic, new KeeperEvent.Changed()));
   }
 
   public boolean keeps(String topic) {
     return byTopic.containsKey(topic) || sealed.containsKey(topic);
   }
 
-  /** Returns the state of a topic that it keeps; see {@link Keeper#status}. */
+  /**
+   * Returns the state of a topic that it keeps, as of its last step. It reads the index of each
+   * stream.
+   */
   public KeeperStatus status(String topic) {
     return keeperOf(topic).status();
   }
 
   public Manifest manifest(String topic) {
-    return keeperOf(topic).manifest();
+    return keeperOf(topic).context.manifest;
   }
 
-  /** Returns the {@linkplain SealedOrder sealed} topics, including those of their dead letters. */
+  /** Returns the {@linkplain TopicOrder sealed} topics, including those of their dead letters. */
   public Set<String> sealedTopics() {
     return Collections.unmodifiableSet(sealed.keySet());
   }
@@ -234,9 +272,9 @@ public final class KeeperHost {
    */
   public @Nullable List<StreamEnd> commonEnds(
       String topic, Collection<PeerId> members, long sinceMs) {
-    SealedOrder order = sealed.get(topic);
-    return order != null && order.keeper.replicator.isUpToDateSince(sinceMs, members::contains)
-        ? order.commonEnds(members)
+    Keeper keeper = sealed.get(topic);
+    return keeper != null && keeper.replicator.isUpToDateSince(sinceMs, members::contains)
+        ? keeper.streams.commonEnds(members)
         : null;
   }
 }

@@ -111,7 +111,7 @@ final class KeptSubscription {
     return readStreams().mapToLong(this::neededFromMs).min().orElse(Hold.NONE_MS);
   }
 
-  private long neededFromMs(StreamIndex.KeptStream stream) {
+  private long neededFromMs(KeptStream stream) {
     Ranges unfinished = unfinishedIn(stream);
     if (unfinished.isEmpty()) {
       return Hold.NONE_MS;
@@ -134,13 +134,13 @@ final class KeptSubscription {
                     .isEmpty());
   }
 
-  private Stream<StreamIndex.KeptStream> readStreams() {
+  private Stream<KeptStream> readStreams() {
     Predicate<StreamId> isRead = context.readBy(definition.name());
     return streams.all().stream().filter(stream -> isRead.test(stream.id));
   }
 
   /** Includes the events that only other keepers have yet. */
-  private Ranges unfinishedIn(StreamIndex.KeptStream stream) {
+  private Ranges unfinishedIn(KeptStream stream) {
     return Ranges.of(
         positionIn(stream.id).lowest(-1) + 1, Math.max(stream.stable, stream.reported));
   }
@@ -181,7 +181,7 @@ final class KeptSubscription {
   }
 
   private BucketOffsets positionIn(StreamId stream) {
-    StreamIndex.KeptStream kept = streams.get(stream);
+    KeptStream kept = streams.get(stream);
     return offsets
         .getOrDefault(stream, BucketOffsets.NONE)
         .atLeast(

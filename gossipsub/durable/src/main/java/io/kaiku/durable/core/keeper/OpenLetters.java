@@ -7,13 +7,11 @@ import io.kaiku.durable.core.rpc.Hold;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.StreamId;
-import io.kaiku.kernel.bytes.MalformedException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.ToLongFunction;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the oldest open dead letter of each subscription, and the oldest event of such a letter,
@@ -31,6 +29,7 @@ final class OpenLetters {
       List.of(new Hold(Hold.Kind.DEAD_LETTERS, "", Hold.UNKNOWN_MS));
 
   private final KeeperContext context;
+  private final StreamIndex streams;
   private final SubscriptionTable subscriptions;
 
   /** The last letter of each stream that this pass has read. */
@@ -55,8 +54,9 @@ final class OpenLetters {
     }
   }
 
-  OpenLetters(KeeperContext context, SubscriptionTable subscriptions) {
+  OpenLetters(KeeperContext context, StreamIndex streams, SubscriptionTable subscriptions) {
     this.context = context;
+    this.streams = streams;
     this.subscriptions = subscriptions;
   }
 
@@ -88,11 +88,11 @@ final class OpenLetters {
 
   /** Reads the next letters. */
   void scan() {
-    Keeper dead =
+    StreamIndex dead =
         context.isPostbox || DeadLetterRecord.isDeadLetters(context.topic)
             ? null
-            : context.sibling();
-    if (dead == null || dead.streams.all().isEmpty()) {
+            : streams.sibling();
+    if (dead == null || dead.all().isEmpty()) {
       oldest.clear();
       isComplete = true;
       count = 0;
@@ -102,7 +102,7 @@ final class OpenLetters {
     if (isComplete || scanned.isEmpty()) {
       restartIfChanged();
     }
-    scanned.keySet().removeIf(stream -> dead.streams.get(stream) == null);
+    scanned.keySet().removeIf(stream -> dead.get(stream) == null);
     isComplete = readOn(dead);
     if (isComplete) {
       count = oldest.values().stream().mapToLong(Oldest::count).sum();
@@ -126,9 +126,9 @@ final class OpenLetters {
   }
 
   /** Returns whether it has read all letters that any keeper is known to have. */
-  private boolean readOn(Keeper dead) {
+  private boolean readOn(StreamIndex dead) {
     long bytes = 0;
-    for (StreamIndex.KeptStream stream : dead.streams.all()) {
+    for (KeptStream stream : dead.all()) {
       long end = Math.max(stream.stable, stream.reported);
       while (true) {
         Ranges rest = Ranges.of(scanned.getOrDefault(stream.id, 0L) + 1, end).minus(stream.gone);
@@ -136,9 +136,7 @@ final class OpenLetters {
           break;
         }
         KeptBatch record =
-            bytes < STEP_BYTES
-                ? KeptBatch.read(dead.context.store, stream.id, rest.first(0))
-                : null;
+            bytes < STEP_BYTES ? KeptBatch.read(dead.store(), stream.id, rest.first(0)) : null;
         if (record == null || !addAll(record)) {
           return false;
         }
@@ -149,22 +147,11 @@ final class OpenLetters {
     return true;
   }
 
-  /** Returns null if the event is no dead letter, as any reader can write to their topic. */
-  static @Nullable DeadLetterRecord letterIn(KeptBatch record, int index) {
-    try {
-      return DeadLetterRecord.decode(
-          DeadLetterRecord.originOf(record.stream().topic()),
-          record.signed().entry(index).payload());
-    } catch (MalformedException e) {
-      return null;
-    }
-  }
-
   /** Returns false if this keeper has yet to copy the event of an open letter. */
   private boolean addAll(KeptBatch record) {
     Map<String, Oldest> found = new HashMap<>();
     for (int index = 0; index < record.count(); index++) {
-      DeadLetterRecord letter = letterIn(record, index);
+      DeadLetterRecord letter = RetryTable.letterIn(record, index);
       if (letter == null) {
         continue;
       }

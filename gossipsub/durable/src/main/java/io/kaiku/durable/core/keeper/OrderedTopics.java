@@ -45,7 +45,7 @@ public final class OrderedTopics {
 
   final KeeperHost host;
   private final GroupView group;
-  private final BiFunction<String, Manifest, Keeper.Config> configs;
+  private final BiFunction<String, Manifest, KeeperConfig> configs;
   private final long startedMs;
 
   /** The topics with records that have been neither synced nor flushed. */
@@ -62,7 +62,7 @@ public final class OrderedTopics {
   private String lastIdle = "";
 
   public OrderedTopics(
-      KeeperHost host, GroupView group, BiFunction<String, Manifest, Keeper.Config> configs) {
+      KeeperHost host, GroupView group, BiFunction<String, Manifest, KeeperConfig> configs) {
     this.host = host;
     this.group = group;
     this.configs = configs;
@@ -84,18 +84,18 @@ public final class OrderedTopics {
     group.onProgress();
     Keeper known = has(topic) ? host.keeperOf(topic) : null;
     if (known == null) {
-      Keeper.Config config = configs.apply(topic, manifest);
-      var order =
-          new TopicOrder(
+      KeeperConfig config = configs.apply(topic, manifest);
+      Keeper keeper =
+          host.load(
               config.withLeaseDelayMs(Math.max(0, startedMs + config.leaseDelayMs() - host.nowMs)),
-              host,
-              group);
-      order.keeper.halt(halt);
-      host.byTopic.put(topic, order);
+              group,
+              TopicOrder.State.ORDERED);
+      keeper.halt(halt);
+      host.byTopic.put(topic, keeper);
       uncounted.add(topic);
       countStored();
-    } else if (known.manifest().version() != manifest.version()) {
-      if (!known.manifest().keepers().keySet().equals(manifest.keepers().keySet())) {
+    } else if (known.context.manifest.version() != manifest.version()) {
+      if (!known.context.manifest.keepers().keySet().equals(manifest.keepers().keySet())) {
         host.begin(topic)
             .subscriptions
             .delayNewLeases(configs.apply(topic, manifest).leaseDelayMs());
@@ -106,12 +106,13 @@ public final class OrderedTopics {
       return;
     }
     wake(topic);
-    host.out.emit(new KeeperHost.Event(topic, new KeeperEvent.Changed()));
+    host.out.emit(new TaggedEvent(topic, new KeeperEvent.Changed()));
   }
 
-  /** Opens a topic that has publisher order, or its dead letters; see {@link SealedOrder}. */
+  /** Opens a topic that has publisher order, or its dead letters; see {@link TopicOrder}. */
   public void openSealed(String topic, Manifest manifest) {
-    host.open(topic, new SealedOrder(configs.apply(topic, manifest), host, group));
+    host.addSealed(
+        topic, host.load(configs.apply(topic, manifest), group, TopicOrder.State.SEALED));
   }
 
   void remove(String topic) {
@@ -152,7 +153,7 @@ public final class OrderedTopics {
   public void halt(@Nullable Refusal reason) {
     if (halt != reason) {
       halt = reason;
-      host.byTopic.values().forEach(order -> order.keeper.halt(reason));
+      host.byTopic.values().forEach(keeper -> keeper.halt(reason));
     }
   }
 
@@ -256,8 +257,7 @@ public final class OrderedTopics {
 
   /** Returns the cleaner of a table, for use in this step. */
   public RowCleaner cleanerOf(String topic) {
-    var unused = host.begin(topic);
-    return Objects.requireNonNull(host.byTopic.get(topic)).cleaner;
+    return host.begin(topic).cleaner;
   }
 
   /** Returns the log of a replicated topic, for use in this step. */
@@ -412,6 +412,6 @@ public final class OrderedTopics {
   }
 
   private TopicWriter recordsOf(String topic) {
-    return Objects.requireNonNull(host.byTopic.get(topic)).records;
+    return host.keeperOf(topic).records;
   }
 }

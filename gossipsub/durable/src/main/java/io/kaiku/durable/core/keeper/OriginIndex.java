@@ -87,7 +87,7 @@ public final class OriginIndex {
     if (tables.rows() == null) {
       return horizonMs();
     }
-    for (StreamIndex.KeptStream stream : streams.all()) {
+    for (KeptStream stream : streams.all()) {
       int term = LogStream.termOf(stream.id);
       if (term <= place.term
           && stream.gone.runEnd(1) < (term < place.term ? stream.stable : place.number - 1)) {
@@ -112,7 +112,7 @@ public final class OriginIndex {
       }
       return end == null ? new Gone(new Place(next, 1)) : find(new Place(next, 1));
     }
-    StreamIndex.KeptStream stream = streams.get(end.stream());
+    KeptStream stream = streams.get(end.stream());
     if (stream == null) {
       return end.timeMs() < context.horizonMs
           ? new Gone(new Place(place.term, end.last() + 1))
@@ -186,7 +186,7 @@ public final class OriginIndex {
    */
   public Place skip(Predicate<OriginEnd> has) {
     for (Map.Entry<Integer, StreamEnd> end : ends.descendingMap().entrySet()) {
-      StreamIndex.KeptStream stream = streams.get(end.getValue().stream());
+      KeptStream stream = streams.get(end.getValue().stream());
       Place place = stream == null ? null : search(end.getKey(), stream, has);
       if (place != null) {
         return place;
@@ -196,8 +196,7 @@ public final class OriginIndex {
   }
 
   /** A binary search that first tries the end, where a site that keeps up is. */
-  private @Nullable Place search(
-      int term, StreamIndex.KeptStream stream, Predicate<OriginEnd> has) {
+  private @Nullable Place search(int term, KeptStream stream, Predicate<OriginEnd> has) {
     Ranges readable = stream.synced.minus(stream.gone);
     Place found = null;
     long low = readable.isEmpty() ? 1 : Math.ceilDiv(readable.first(0), Lineage.INDEX_INTERVAL);

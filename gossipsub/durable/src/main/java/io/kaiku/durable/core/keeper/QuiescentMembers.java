@@ -1,6 +1,8 @@
 package io.kaiku.durable.core.keeper;
 
+import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage.Cursor;
+import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Quiesce;
 import io.kaiku.durable.core.rpc.DurableMessage.Renew;
 import io.kaiku.durable.core.rpc.DurableMessage.Renewed;
@@ -9,6 +11,7 @@ import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.access.Permission;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -21,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * while its heartbeat and its read would have the same responses as before. Otherwise it is
  * declined, and sends them itself. A renewal does not keep an ordered topic ticking.
  */
-public final class QuiescentMembers {
+final class QuiescentMembers {
   /** With a shorter retention, members would have to wake all the time. */
   private static final long MIN_RETENTION_MS = 60_000;
 
@@ -34,9 +37,13 @@ public final class QuiescentMembers {
 
   private long sweepDueMs = Long.MIN_VALUE;
 
+  /** The parts of a topic's keeper that a renewal uses. */
+  record Topic(
+      KeeperContext context, SubscriptionTable subscriptions, ReadServer reads, StateSync state) {}
+
   /** A member, with the state on which the response to its heartbeat has depended. */
   private static final class Member {
-    final Keeper keeper;
+    final Topic topic;
     final ReadServer.Client client;
     final long request;
     final KeptSubscription subscription;
@@ -47,9 +54,9 @@ public final class QuiescentMembers {
     /** Null if it does not read. */
     @Nullable Cursor cursor;
 
-    Member(Keeper keeper, PeerId peer, Quiesce offer, KeptSubscription subscription) {
-      KeeperContext context = keeper.context;
-      this.keeper = keeper;
+    Member(Topic topic, PeerId peer, Quiesce offer, KeptSubscription subscription) {
+      KeeperContext context = topic.context;
+      this.topic = topic;
       this.client = new ReadServer.Client(context.topic, peer, offer.client());
       this.request = offer.request();
       this.subscription = subscription;
@@ -65,10 +72,9 @@ public final class QuiescentMembers {
 
     @SuppressWarnings("ReferenceEquality") // These values are immutable, and costly to compare.
     boolean hasNoNews() {
-      KeeperContext context = keeper.context;
+      KeeperContext context = topic.context;
       Authorizer authorizer = context.rights.authorizer;
-      return !keeper.isHalted()
-          && manifest == context.manifest
+      return manifest == context.manifest
           && authorizer.allows(client.peer(), consume)
           && authorizer.allows(client.peer(), context.rights.read)
           && !subscription.failures.hasInterventions()
@@ -80,26 +86,39 @@ public final class QuiescentMembers {
       if (cursor == null) {
         return true;
       }
-      Cursor moved = keeper.reads.skipHidden(client.peer(), cursor);
+      Cursor moved = topic.reads.skipHidden(client.peer(), cursor);
       cursor = Objects.requireNonNullElse(moved, cursor);
       return moved != null;
     }
 
     boolean renew(long nowMs) {
-      keeper.beginStep(nowMs);
-      if (!hasNoNews() || (cursor != null && !keeper.recordUse(subscription))) {
+
+      if (!hasNoNews() || (cursor != null && !recordUse())) {
         return false;
       }
       subscription.leases.renew(client.id(), nowMs);
-      keeper.reads.prolong(client);
+      topic.reads.prolong(client);
       return true;
+    }
+
+    /** Records that the member has nothing to read. Returns false if the store refuses that. */
+    private boolean recordUse() {
+      long usedMs = topic.subscriptions.nextUseMs(subscription);
+      if (usedMs == 0) {
+        return true;
+      }
+      topic.state.requireInBackground();
+      Definition current = subscription.definition;
+      return topic.subscriptions.commit(
+              new Progress(current.name(), current.generation(), usedMs, Collections.emptyMap()))
+          == null;
     }
   }
 
   /** Returns whether it accepts a member. The keeper must be in a step. */
-  boolean add(Keeper keeper, PeerId from, Quiesce offer) {
-    KeeperContext context = keeper.context;
-    KeptSubscription subscription = keeper.subscriptions.get(offer.name());
+  boolean add(Topic topic, PeerId from, Quiesce offer) {
+    KeeperContext context = topic.context;
+    KeptSubscription subscription = topic.subscriptions.get(offer.name());
     if (subscription == null
         || offer.version() != context.manifest.version()
         || !context.mayRead(from)
@@ -107,7 +126,7 @@ public final class QuiescentMembers {
         || context.manifest.retention().maxAgeMs() < MIN_RETENTION_MS) {
       return false;
     }
-    var member = new Member(keeper, from, offer, subscription);
+    var member = new Member(topic, from, offer, subscription);
     if (!member.hasNoNews()) {
       return false;
     }
@@ -119,9 +138,10 @@ public final class QuiescentMembers {
    * Renews members, and forgets those that it declines. The response needs no sync, because the
    * holders of the leases stay the same.
    *
-   * @param isServing returns whether the keeper responds to the requests of a topic
+   * @param isServing returns whether the keeper responds to the requests of a topic, and if so,
+   *     begins its step
    */
-  public Renewed onRenew(PeerId from, Renew request, Predicate<String> isServing, long nowMs) {
+  Renewed onRenew(PeerId from, Renew request, Predicate<String> isServing, long nowMs) {
     Map<Long, Member> members = byPeer.getOrDefault(from, new HashMap<>());
     List<Long> declined = new ArrayList<>();
     for (Long id : request.members()) {
@@ -135,7 +155,7 @@ public final class QuiescentMembers {
   }
 
   /** Forgets, from time to time, the members that have left or changed. */
-  public void sweep(long nowMs) {
+  void sweep(long nowMs) {
     if (nowMs >= sweepDueMs) {
       sweepDueMs = nowMs + SWEEP_MS;
       removeIf(member -> !member.isSteady(nowMs));

@@ -230,7 +230,7 @@ final class ReadServer {
   }
 
   private long lastAvailable(Waiting read, Want want) {
-    StreamIndex.KeptStream stream = streams.get(want.stream());
+    KeptStream stream = streams.get(want.stream());
     if (stream == null || !read.visible.test(stream.id) || stream.gone.contains(want.first())) {
       return 0;
     }
@@ -349,7 +349,9 @@ final class ReadServer {
                 });
     var extra =
         new ReplicaChanges(
-            context.order.manifestForKeeper(request.version()),
+            context.order.isSealed()
+                ? context.manifestFor(request.version())
+                : context.manifest.withoutAccessLists(),
             context.storeId,
             expiry.proposalMs(),
             definitions,
@@ -366,7 +368,7 @@ final class ReadServer {
   /** Returns the last stable event of each stream that is known to precede a start. */
   Map<StreamId, Long> positionAt(StartPoint start, Predicate<StreamId> visible) {
     Map<StreamId, Long> position = new LinkedHashMap<>();
-    for (StreamIndex.KeptStream stream : streams.all()) {
+    for (KeptStream stream : streams.all()) {
       if (!visible.test(stream.id)) {
         continue;
       }
@@ -378,7 +380,7 @@ final class ReadServer {
     return position;
   }
 
-  private long lastBefore(StreamIndex.KeptStream stream, StartPoint start) {
+  private long lastBefore(KeptStream stream, StartPoint start) {
     LogStream fields = LogStream.of(stream.id);
     if (start.needsEnd()) {
       return start.offset() == 0 || fields == null

@@ -47,12 +47,13 @@ final class Replicator {
   /** The alert for events with too few copies tolerates those of the last five seconds. */
   private static final long MAX_POLL_MS = 2_500;
 
-  static final long TIMEOUT_MS = 5_000;
+  private static final long TIMEOUT_MS = 5_000;
   private static final Backoff TIMEOUTS = new Backoff(TIMEOUT_MS, 60_000);
 
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Appender appender;
+  private final TopicWriter records;
   private final Map<PeerId, Replica> replicas = new LinkedHashMap<>();
   private long lastRequest;
 
@@ -102,11 +103,17 @@ final class Replicator {
    * Creates a replicator whose requests are numbered from a value that earlier incarnations are
    * unlikely to have used.
    */
-  Replicator(KeeperContext context, StreamIndex streams, Appender appender, long firstRequest) {
+  Replicator(
+      KeeperContext context,
+      StreamIndex streams,
+      Appender appender,
+      TopicWriter records,
+      long firstRequest) {
 
     this.context = context;
     this.streams = streams;
     this.appender = appender;
+    this.records = records;
     this.lastRequest = firstRequest;
   }
 
@@ -124,8 +131,9 @@ final class Replicator {
   }
 
   private boolean needsPoll(Replica replica) {
-    return context.order.needsPoll(
-        replica.id, () -> replica.hasNews || replica.request != 0 || isAhead(replica));
+    return context.order.isSealed()
+        || ((replica.hasNews || replica.request != 0 || isAhead(replica))
+            && context.order.mayRespond(replica.id));
   }
 
   private boolean isAhead(Replica replica) {
@@ -191,7 +199,7 @@ final class Replicator {
    */
   boolean isUpToDate() {
     return others().stream().allMatch(context.order::mayRespond)
-        && isUpToDateSince(context.order.validSinceMs());
+        && isUpToDateSince(context.order.isSealed() ? context.nowMs - TIMEOUT_MS : Long.MIN_VALUE);
   }
 
   /** Returns whether it has the present subscriptions of a majority, which includes itself. */
@@ -264,7 +272,7 @@ final class Replicator {
     }
     replica.fetching.clear();
     List<Want> wants =
-        responds && context.order.copiesTopic(context.self) ? wantsFrom(replica) : List.of();
+        responds && context.copiesTopic(context.self) ? wantsFrom(replica) : List.of();
     wants.forEach(want -> replica.fetching.add(want.stream()));
     int extraBytes = replica.meter.next(context.nowMs - replica.sentMs, replica.roundTripMs);
     replica.hasNews = false;
@@ -306,7 +314,7 @@ final class Replicator {
   }
 
   private Ranges lackingAt(Replica replica, StreamId id) {
-    StreamIndex.KeptStream stream = streams.get(id);
+    KeptStream stream = streams.get(id);
     if (stream == null) {
       return Ranges.EMPTY;
     }
@@ -401,7 +409,7 @@ final class Replicator {
     }
     boolean progressed = false;
     for (KeptBatch batch : batches) {
-      StreamIndex.KeptStream stream = streams.get(batch.stream());
+      KeptStream stream = streams.get(batch.stream());
       if (stream == null || !replica.fetching.contains(stream.id)) {
         return false;
       }
@@ -418,7 +426,9 @@ final class Replicator {
                 context.store.held(stream.id).runEnd(batch.first()) >= batch.last()
                     ? held
                     : held.minus(events));
-      } else if (batch.isRecord() ? context.order.restore(batch) : appender.write(batch)) {
+      } else if (batch.isRecord()
+          ? !context.order.isSealed() && records.write(batch)
+          : appender.write(batch)) {
         progressed = true;
       } else {
         return false;

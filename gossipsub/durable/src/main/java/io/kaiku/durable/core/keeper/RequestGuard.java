@@ -2,6 +2,7 @@ package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
+import io.kaiku.durable.core.rpc.DurableMessage.Append;
 import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Inspect;
@@ -32,7 +33,7 @@ final class RequestGuard {
     if (denial != null) {
       return denial;
     }
-    Refusal unfit = context.order.refusalOf(from, message);
+    Refusal unfit = unfitnessOf(message);
     if (unfit != null) {
       return unfit;
     }
@@ -54,6 +55,19 @@ final class RequestGuard {
         : subscriptions.refusalOf(request.definition());
   }
 
+  /** Returns why the topic's order cannot serve a request that its sender may make, or null. */
+  private @Nullable Refusal unfitnessOf(DurableMessage request) {
+    TopicOrder order = context.order;
+    if (request instanceof Locate locate && locate.start().offset() > 0) {
+      if (context.isPostbox || order.isSealed()) {
+        return Refusal.NO_OFFSETS;
+      }
+      return locate.start().offset() > order.endOffset() + 1 ? Refusal.BEYOND_END : null;
+    }
+    // During a conversion, the publisher sends its batches again when the topic is ordered.
+    return request instanceof Append && order.isSealed() ? order.refusal(context.manifest) : null;
+  }
+
   /** The events that a position has passed would count as handled under the new subjects. */
   private boolean changesWorkQueue(Definition next) {
     Definition known = subscriptions.definitionOf(next.name());
@@ -69,7 +83,7 @@ final class RequestGuard {
     KeeperRights rights = context.rights;
     return switch (message) {
       case Read request when request.replica() ->
-          context.order.copiesTopic(from) || manifest.retired().contains(from)
+          context.copiesTopic(from) || manifest.retired().contains(from)
               ? rights.check(from, rights.keep)
               : Refusal.DENIED;
       case Page response -> rights.check(from, rights.keep);

@@ -24,18 +24,11 @@ final class RetentionClock {
   private long advancedMs;
   private long saveDueMs = Long.MIN_VALUE;
 
-  /**
-   * The stored state.
-   *
-   * @param differingMs the running time for which the system clock has differed
-   */
-  record Saved(long timeMs, long differingMs) {}
-
   /** Continues from the stored time, or without one, starts at the system clock. */
-  RetentionClock(KeeperContext context, @Nullable Saved saved) {
+  RetentionClock(KeeperContext context, SavedState.@Nullable Clock saved) {
     this.context = context;
-    this.timeMs = saved == null ? context.clockMs : saved.timeMs;
-    this.differingMs = saved == null ? 0 : saved.differingMs;
+    this.timeMs = saved == null ? context.clockMs : saved.timeMs();
+    this.differingMs = saved == null ? 0 : saved.differingMs();
     this.advancedMs = context.nowMs;
     // In a store that release 1.0 has used, the horizon can be ahead of this clock.
     Manifest.Retention retention = context.manifest.retention();
@@ -90,7 +83,7 @@ final class RetentionClock {
           context.nowMs
               + Math.min(
                   SAVE_MS, context.manifest.retention().maxAgeMs() / MIN_SAVES_PER_RETENTION);
-      SavedState.putClock(context.store, new Saved(timeMs, differingMs));
+      SavedState.putClock(context.store, new SavedState.Clock(timeMs, differingMs));
     }
   }
 }

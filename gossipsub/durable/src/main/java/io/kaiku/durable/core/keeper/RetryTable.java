@@ -12,6 +12,7 @@ import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
+import io.kaiku.kernel.bytes.MalformedException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -21,6 +22,7 @@ import java.util.NavigableSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The dead letters of one subscription that wait for their retry, and those whose retry has ended.
@@ -93,7 +95,7 @@ final class RetryTable {
 
   /** Returns whether a dead letter is not resolved, and the topic still has its event. */
   boolean isOpen(EventRef letter, EventRef event) {
-    StreamIndex.KeptStream stream = streams.get(event.stream());
+    KeptStream stream = streams.get(event.stream());
     return !isResolved(letter)
         && stream != null
         && event.number() <= stream.stable
@@ -157,21 +159,32 @@ final class RetryTable {
   }
 
   private boolean areOfOthers(StreamId stream, long first, long last) {
-    Keeper dead = context.sibling();
+    StreamIndex dead = streams.sibling();
     KeptBatch record = null;
     for (long number = first; dead != null && number <= last; number++) {
       if (record == null || !record.contains(number)) {
-        record = KeptBatch.read(dead.context.store, stream, number);
+        record = KeptBatch.read(dead.store(), stream, number);
       }
       if (record == null) {
         return false;
       }
-      DeadLetterRecord letter = OpenLetters.letterIn(record, (int) (number - record.first()));
+      DeadLetterRecord letter = letterIn(record, (int) (number - record.first()));
       if (letter != null && letter.subscription().equals(subscription.get())) {
         return false;
       }
     }
     return dead != null;
+  }
+
+  /** Returns null if the event is no dead letter, as any reader can write to their topic. */
+  static @Nullable DeadLetterRecord letterIn(KeptBatch record, int index) {
+    try {
+      return DeadLetterRecord.decode(
+          DeadLetterRecord.originOf(record.stream().topic()),
+          record.signed().entry(index).payload());
+    } catch (MalformedException e) {
+      return null;
+    }
   }
 
   /** Forgets the oldest resolved dead letters, which then count as open again. */
@@ -231,13 +244,12 @@ final class RetryTable {
 
   /** The time of an imported event does not show when its dead letter expires. */
   private boolean areGone(Resolved some) {
-    Keeper dead = context.sibling();
-    return dead != null
-        && dead.context.store.held(some.stream()).intersect(some.letters()).isEmpty();
+    StreamIndex dead = streams.sibling();
+    return dead != null && dead.store().held(some.stream()).intersect(some.letters()).isEmpty();
   }
 
   private boolean isExpired(Retry retry) {
-    StreamIndex.KeptStream stream = streams.get(retry.event().stream());
+    KeptStream stream = streams.get(retry.event().stream());
     return stream == null
         ? retry.timeMs() < context.forgetBeforeMs()
         : stream.gone.contains(retry.event().number());

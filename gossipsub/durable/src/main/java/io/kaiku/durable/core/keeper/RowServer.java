@@ -41,7 +41,6 @@ final class RowServer {
 
   private final KeeperContext context;
   private final StreamIndex streams;
-  private final GroupView group;
 
   private RowIndex.Oldest oldest = new RowIndex.Oldest(0, 0, 0);
   private @Nullable RowTable scanned;
@@ -53,15 +52,14 @@ final class RowServer {
 
   private record Passed(RowIndex.Oldest oldest, long sinceMs) {}
 
-  RowServer(KeeperContext context, StreamIndex streams, GroupView group) {
+  RowServer(KeeperContext context, StreamIndex streams) {
     this.context = context;
     this.streams = streams;
-    this.group = group;
   }
 
   /** Returns the tables of this topic if they are known and have rows, and otherwise null. */
   @Nullable TopicTables tables() {
-    TopicTables tables = group.tablesOf(context.topic);
+    TopicTables tables = context.group.tablesOf(context.topic);
     return tables != null
             && tables.rows() != null
             && tables.entry().id() == context.manifest.topicId()
@@ -108,14 +106,14 @@ final class RowServer {
   }
 
   private boolean isStable(@Nullable EventRef event) {
-    StreamIndex.KeptStream stream = event == null ? null : streams.get(event.stream());
+    KeptStream stream = event == null ? null : streams.get(event.stream());
     return event != null && stream != null && stream.stable >= event.number();
   }
 
   /** Returns the offsets of the events that are deleted or were given up. */
   Ranges gone() {
     Ranges offsets = Ranges.EMPTY;
-    for (StreamIndex.KeptStream stream : streams.all()) {
+    for (KeptStream stream : streams.all()) {
       long base = LogStream.offsetOf(stream.id, 0);
       Ranges gone = stream.gone.intersect(Ranges.of(1, stream.stable));
       for (int i = 0; i < gone.size(); i++) {
@@ -138,6 +136,9 @@ final class RowServer {
 
   /** Responds to a request, which in a group has waited for a barrier. */
   DurableMessage respondTo(DurableMessage.GetRow request) {
+    if (context.manifest.table() == null || context.order.isSealed()) {
+      return refuse(request, Refusal.NO_TABLE);
+    }
     TopicTables tables = tables();
     Refusal refusal = tables == null ? Refusal.NO_LEADER : refusalOf(request, tables);
     if (tables == null || refusal != null) {
@@ -167,13 +168,13 @@ final class RowServer {
             stableEnd(),
             index.keys(),
             index.liveBytes(),
-            group.agreedClockMs(),
+            context.group.agreedClockMs(),
             context.manifest.siteName());
     return new DurableMessage.FoundRow(request.client(), request.request(), extent, found);
   }
 
   private @Nullable EventRef stableEnd() {
-    for (StreamIndex.KeptStream stream : streams.newestFirst()) {
+    for (KeptStream stream : streams.newestFirst()) {
       if (stream.stable > 0) {
         return new EventRef(stream.id, stream.stable);
       }
@@ -212,11 +213,11 @@ final class RowServer {
       return;
     }
     long neededMs =
-        context.order.holdsOfSites().stream()
+        holds.holdsOfSites().stream()
             .mapToLong(hold -> hold.isKnown() ? hold.sinceMs() : 0)
             .reduce(holds.neededFromMs(), Math::min);
     // What is gone must be a prefix of the log, even if a clock was set back.
-    for (StreamIndex.KeptStream stream : streams.newestFirst().reversed()) {
+    for (KeptStream stream : streams.newestFirst().reversed()) {
       long end =
           Math.min(
               stream.lastBefore(neededMs, context.store), last - LogStream.offsetOf(stream.id, 0));

@@ -63,12 +63,19 @@ final class SavedState {
   /** The version that the settings had when they gave the manifest, or 0 if it is unknown. */
   long settingsVersion;
 
-  KeeperAccess.@Nullable Saved access;
+  @Nullable SavedAccess access;
   long horizonMs;
-  RetentionClock.@Nullable Saved clock;
+  @Nullable Clock clock;
 
   /** A part of a {@link FailureTable}. */
   record FailurePart(int index, Progress progress) {}
+
+  /**
+   * The state of the retention clock.
+   *
+   * @param differingMs the running time for which the system clock has differed
+   */
+  record Clock(long timeMs, long differingMs) {}
 
   /** Reads the state of a topic. */
   SavedState(String topic, TopicStore store) {
@@ -93,10 +100,10 @@ final class SavedState {
         manifest = ValueDecoder.manifest(saved.getManifest());
         settingsVersion = saved.getSettingsVersion();
       }
-      case ACCESS -> access = KeeperAccess.Saved.fromWire(Wire.SavedAccess.parseFrom(encoded));
+      case ACCESS -> access = SavedAccess.fromWire(Wire.SavedAccess.parseFrom(encoded));
       case ENTRY -> entry = TopicEntry.fromWire(Wire.TopicEntry.parseFrom(encoded));
       case HORIZON -> horizonMs = value.beLong(0);
-      case CLOCK -> clock = new RetentionClock.Saved(value.beLong(0), value.beLong(Long.BYTES));
+      case CLOCK -> clock = new Clock(value.beLong(0), value.beLong(Long.BYTES));
       case STREAM -> streams.add(decoder.streamState(Wire.StreamState.parseFrom(encoded)));
       case DEFINITION -> definitions.add(decoder.definition(Wire.Definition.parseFrom(encoded)));
       case PROGRESS -> progress.add(decoder.progress(Wire.Progress.parseFrom(encoded)));
@@ -116,7 +123,7 @@ final class SavedState {
     store.put(key(ENTRY), ProtoBytes.encode(entry.toWire()));
   }
 
-  static void putAccess(TopicStore store, KeeperAccess.Saved access) {
+  static void putAccess(TopicStore store, SavedAccess access) {
     store.put(key(ACCESS), ProtoBytes.encode(access.toWire()));
   }
 
@@ -129,7 +136,7 @@ final class SavedState {
     store.put(key(HORIZON), Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(horizonMs).array()));
   }
 
-  static void putClock(TopicStore store, RetentionClock.Saved clock) {
+  static void putClock(TopicStore store, Clock clock) {
     var value =
         ByteBuffer.allocate(2 * Long.BYTES).putLong(clock.timeMs()).putLong(clock.differingMs());
     store.put(key(CLOCK), Bytes.wrap(value.array()));

@@ -63,7 +63,8 @@ final class StateSync {
       isRunning = false;
       release(covered);
     }
-    if (context.order.syncsBatches()) {
+    if (context.order.isSealed()) { // No log makes its batches durable.
+
       context.store.sync();
     } else if (mustWait || (isRunning && context.nowMs - startedMs >= MAX_BACKGROUND_MS)) {
       context.store.syncState();
@@ -90,7 +91,7 @@ final class StateSync {
   private void schedulePoll() {
     if (!isPollScheduled) {
       isPollScheduled = true;
-      context.out.after(2 + (context.nowMs - startedMs) / 2, Keeper.Timer.POLL);
+      context.out.after(2 + (context.nowMs - startedMs) / 2, KeeperTimer.Kind.POLL);
     }
   }
 

@@ -111,10 +111,10 @@ public final class StoredCatalogue {
    * converted.
    */
   private boolean hasUnadoptedEvents(String topic, TopicEntry entry, Sequencer sequencer) {
-    SealedOrder earlier = host.sealed.get(topic);
+    Keeper earlier = host.sealed.get(topic);
     long horizonMs = sequencer.timeMs() - entry.spec().retention().maxAgeMs();
     return earlier != null
-        && earlier.keeper.streams.all().stream()
+        && earlier.streams.all().stream()
             .anyMatch(
                 stream -> {
                   StreamEnd end =
@@ -191,9 +191,9 @@ public final class StoredCatalogue {
   private void open(TopicEntry entry, Roster roster) {
     host.abandoned.remove(entry.name());
     for (String topic : entry.names()) {
-      SealedOrder earlier = host.sealed.get(topic);
+      Keeper earlier = host.sealed.get(topic);
       if (earlier != null) {
-        earlier.isConverting = true;
+        earlier.context.order.onConverting();
       }
       if (entry.isOrdered()
           && !(topics.has(topic)

@@ -1,24 +1,19 @@
 package io.kaiku.durable.core.keeper;
 
 import io.kaiku.durable.core.order.StreamEnd;
-import io.kaiku.durable.core.rpc.BucketOffsets;
-import io.kaiku.durable.core.rpc.DuplicateIndex;
-import io.kaiku.durable.core.rpc.Duplicates;
+import io.kaiku.durable.core.order.TopicTables;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.KeptBatch;
-import io.kaiku.durable.core.rpc.Limit;
 import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Removals;
 import io.kaiku.durable.core.rpc.StreamState;
 import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
-import io.kaiku.durable.core.store.StoredBatch;
 import io.kaiku.durable.core.store.TopicStore;
-import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.id.PeerId;
-import java.util.BitSet;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
@@ -31,25 +26,22 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The streams of a topic: what each keeper holds of them, and how far they are stable.
  *
- * <p>The topic's {@link Order} decides when an event is stable. Readers get only stable events, so
+ * <p>The {@link TopicOrder} decides when an event is stable. Readers get only stable events, so
  * none acts on an event that others will never see.
  */
 final class StreamIndex {
 
   /** The number of streams at which publishers cannot start more. Replication can exceed it. */
   static final int MAX_STREAMS = DurableMessage.MAX_STREAMS / 2;
-
-  /** Release 1.2 rejects a report with more than 4 KiB of fields that it does not know. */
-  private static final int MAX_REPORTED_RUNS = 160;
 
   /** The size of the state beyond which removals are found again after a restart. */
   private static final long MAX_REMOVALS_BYTES = 32 << 20;
@@ -61,134 +53,15 @@ final class StreamIndex {
   final ChangeLog<StreamId> readable = new ChangeLog<>();
 
   private final KeeperContext context;
+  private final Supplier<@Nullable StreamIndex> sibling;
   private final NavigableMap<StreamId, KeptStream> streams = new TreeMap<>();
   private final Map<PeerId, Set<StreamId>> byAuthor = new LinkedHashMap<>();
   private final Map<PeerId, Bytes> stores = new HashMap<>();
   private final Set<KeptStream> unsynced = new LinkedHashSet<>();
   private final Set<KeptStream> unsaved = new LinkedHashSet<>();
 
-  static final class KeptStream {
-    final StreamId id;
-
-    /** What the other keepers have announced. */
-    final Map<PeerId, Ranges> copies = new LinkedHashMap<>();
-
-    Ranges synced = Ranges.EMPTY;
-    Ranges gone = Ranges.EMPTY;
-    long stable;
-    long lastMs;
-    DuplicateIndex duplicates = DuplicateIndex.EMPTY;
-    final RemovedEvents removed = new RemovedEvents();
-
-    /**
-     * The highest number that another keeper has reported as stable. A log may not have delivered
-     * it yet.
-     */
-    long reported;
-
-    KeptStream(StreamId id) {
-      this.id = id;
-    }
-
-    /** Returns the stable events that this keeper has yet to sync or to copy. */
-    Ranges lacking() {
-      return Ranges.of(1, Math.max(stable, reported)).minus(gone).minus(synced);
-    }
-
-    /** Returns what another keeper needs to know. */
-    StreamState state() {
-      return stateWith(synced, DuplicateIndex.EMPTY);
-    }
-
-    StreamState readableState() {
-      return stateWith(
-          synced.intersect(Ranges.of(1, stable)),
-          DuplicateIndex.of(
-              removed
-                  .unmissed(duplicates.all().upTo(gone.highest()))
-                  .limit(StreamState.MAX_INTERVALS)));
-    }
-
-    /** Returns a bit for each event of a stored batch that is trimmed, or nothing if none is. */
-    Bytes trimmedIn(StoredBatch batch) {
-      if (removed.count() == 0 && gone.runEnd(1) == gone.highest()) {
-        return Bytes.EMPTY;
-      }
-      BitSet bits = removed.bitsOf(batch.first(), batch.last());
-      Ranges within = gone.intersect(Ranges.of(batch.first(), batch.last()));
-      for (int i = 0; i < within.size(); i++) {
-        bits.set(
-            (int) (within.first(i) - batch.first()), (int) (within.last(i) - batch.first() + 1));
-      }
-      return Bytes.wrap(bits.toByteArray());
-    }
-
-    /** Returns the lowest number from a given one on that may belong to a retained event. */
-    long nextRetained(long from) {
-      long number = from;
-      for (long before = 0; number != before; ) {
-        before = number;
-        number = duplicates.all().firstEventFrom(removed.nextAbsent(gone.runEnd(number) + 1));
-      }
-      return number;
-    }
-
-    Optional<Removals> removals(long key) {
-      return removed.part(id, key);
-    }
-
-    /** Returns how many events after a number, and up to another, are neither gone nor removed. */
-    long retainedIn(long after, long last) {
-      long removedEvents = last < stable ? removed.countUpTo(last) : removed.count();
-      return Math.max(
-          0,
-          duplicates.eventsIn(Ranges.of(after + 1, last).minus(gone))
-              - removedEvents
-              + removed.countUpTo(after));
-    }
-
-    /**
-     * Returns the last stable event that is gone or older than a time. An event that this keeper
-     * lacks counts as newer, so that nothing is skipped.
-     */
-    long lastBefore(long timeMs, TopicStore store) {
-      long low = Math.min(gone.runEnd(1), stable);
-      long high = timeMs == 0 ? low : stable;
-      while (low < high) {
-        long middle = low + (high - low + 1) / 2;
-        // Events that are gone are no newer than the one that follows them.
-        long found =
-            store.timeOf(
-                id,
-                gone.contains(middle) && gone.runEnd(middle) < stable
-                    ? gone.runEnd(middle) + 1
-                    : middle);
-        if (found >= 0 && found < timeMs) {
-          low = middle;
-        } else {
-          high = middle - 1;
-        }
-      }
-      return low;
-    }
-
-    /** Returns the number of stable events that a position has not finished. */
-    long lagOf(BucketOffsets position) {
-      return position.lag(stable, duplicates.all());
-    }
-
-    private StreamState stateWith(Ranges held, DuplicateIndex known) {
-      return new StreamState(
-          id,
-          held.minus(gone).limit(StreamState.MAX_INTERVALS),
-          gone.limit(StreamState.MAX_INTERVALS),
-          stable,
-          lastMs,
-          known);
-    }
-  }
-
-  StreamIndex(KeeperContext context) {
+  StreamIndex(KeeperContext context, Supplier<@Nullable StreamIndex> sibling) {
+    this.sibling = sibling;
     this.context = context;
     stores.put(context.self, context.storeId);
   }
@@ -211,6 +84,15 @@ final class StreamIndex {
     }
     context.store.streams().forEach(this::getOrAdd);
     streams.values().forEach(this::refresh);
+  }
+
+  /** Returns the streams of its dead letters, or if it has those, the streams of their topic. */
+  @Nullable StreamIndex sibling() {
+    return sibling.get();
+  }
+
+  TopicStore store() {
+    return context.store;
   }
 
   @Nullable KeptStream get(StreamId id) {
@@ -242,15 +124,6 @@ final class StreamIndex {
 
   Collection<KeptStream> all() {
     return streams.values();
-  }
-
-  /** Returns the usage of the publisher that is nearest to a limit. */
-  Limit.Usage highestUsage(Limit limit, ToLongFunction<PeerId> used, long max) {
-    return context.order.authors().stream()
-        .map(author -> Map.entry(author, used.applyAsLong(author)))
-        .max(Map.Entry.comparingByValue())
-        .map(most -> new Limit.Usage(limit, most.getValue(), max, most.getKey().toString()))
-        .orElse(new Limit.Usage(limit, 0, max));
   }
 
   /** Records that the store's part of a stream has changed. It is announced after the next sync. */
@@ -330,42 +203,6 @@ final class StreamIndex {
     return (long) ((double) context.store.bytes() * held() / Math.max(1, stored));
   }
 
-  /** Returns the highest offset up to a given one that no duplicate has taken up. */
-  long lastEventUpTo(long offset) {
-    long last = offset;
-    for (KeptStream stream : newestFirst()) {
-      long base = LogStream.offsetOf(stream.id, 0);
-      last = last > base ? base + stream.duplicates.all().lastEventUpTo(last - base) : last;
-    }
-    return last;
-  }
-
-  /** Returns which offsets are events. A postbox has no single sequence of offsets. */
-  Wire.OffsetReport offsets() {
-    var report = Wire.OffsetReport.newBuilder().setComplete(true);
-    Duplicates all = Duplicates.NONE;
-    for (KeptStream stream : newestFirst()) {
-      long base = LogStream.offsetOf(stream.id, 0);
-      Ranges retained = Ranges.of(stream.removed.settled + 1, stream.stable).minus(stream.gone);
-      if (!retained.isEmpty()) {
-        Duplicates own = stream.duplicates.all().upTo(stream.stable);
-        long first = own.firstEventFrom(retained.first(0));
-        all = all.plus(own.shiftedBy(base));
-        report.setFirst(first <= stream.stable ? base + first : report.getFirst());
-        report.setComplete(
-            report.getComplete()
-                && retained.size() == 1
-                && stream.removed.count() == stream.removed.countUpTo(first)
-                && retained.highest() == stream.stable
-                && retained.minus(stream.duplicates.counted()).isEmpty());
-      }
-    }
-    if (!context.order.trimming().equals(Trimming.NONE)) {
-      report.setRetainedBytes(retainedBytes());
-    }
-    return report.addAllDuplicates(all.limit(MAX_REPORTED_RUNS).toWire()).build();
-  }
-
   /** Announces what the store holds now. */
   void onSynced() {
     unsynced.forEach(this::refresh);
@@ -398,7 +235,7 @@ final class StreamIndex {
     if (context.manifest.isKeeper(keeper)) {
       stream.reported = Math.max(stream.reported, state.stable());
       markGone(stream, state.gone());
-      markStable(stream, context.order.stableOf(stream, state.stable()));
+      markStable(stream, stableOf(stream, state.stable()));
     }
     concludeStable(stream);
   }
@@ -456,13 +293,40 @@ final class StreamIndex {
   }
 
   private void concludeStable(KeptStream stream) {
-    markStable(stream, context.order.stableOf(stream, 0));
+    markStable(stream, stableOf(stream, 0));
   }
 
-  /** Removes the numbers beyond {@link Order#limitOf}. */
+  private long stableOf(KeptStream stream, long reported) {
+    return context.order.isSealed()
+        ? endOfReplicated(stream, Math.max(stream.stable, reported))
+        : endInLog(stream, reported);
+  }
+
+  /**
+   * Returns how far a stream of the log is stable, given the number that another keeper reports.
+   * The tables forget a stream twice the topic's age after its last event, although its events may
+   * still be needed. The other keepers then know where it has ended.
+   */
+  private long endInLog(KeptStream stream, long reported) {
+    if (reported <= stream.stable) {
+      return stream.stable;
+    }
+    TopicTables tables = context.group.tablesOf(context.topic);
+    return tables != null
+            && tables.endOf(stream.id) == null
+            && stream.lastMs < context.manifest.forgetBeforeMs(context.group.logTimeMs())
+        ? reported
+        : stream.stable;
+  }
+
+  /**
+   * Removes the numbers beyond the end of a stream, which the log can have closed before its last
+   * batches.
+   */
   Ranges withinLimit(KeptStream stream, Ranges events) {
-    long limit = context.order.limitOf(stream);
-    return events.highest() <= limit ? events : events.intersect(Ranges.of(1, limit));
+    return context.order.isSealed() || events.highest() <= stream.stable
+        ? events
+        : events.intersect(Ranges.of(1, stream.stable));
   }
 
   private void onChanged(KeptStream stream) {
@@ -471,38 +335,35 @@ final class StreamIndex {
     context.changes.touch(new KeeperContext.StreamChange(stream.id));
   }
 
+  /** Returns the number up to which all events after a given one are gone or meet the rule. */
+  private long endOfReplicated(KeptStream stream, long after) {
+    long done = after;
+    for (long end = replicatedUpTo(stream, done + 1);
+        end > done;
+        end = replicatedUpTo(stream, done + 1)) {
+      done = end;
+    }
+    return done;
+  }
+
   /**
    * Returns the end of a run of events that are gone or meet the rule, or the number before it if
    * there is none.
    */
-  long replicatedUpTo(KeptStream stream, long from) {
+  private long replicatedUpTo(KeptStream stream, long from) {
     if (stream.gone.contains(from)) {
       return stream.gone.runEnd(from);
     }
     Map<PeerId, Bytes> holders = new HashMap<>();
     long end = Long.MAX_VALUE;
     for (PeerId keeper : context.manifest.keepers().keySet()) {
-      Ranges held =
-          keeper.equals(context.self)
-              ? stream.synced
-              : stream.copies.getOrDefault(keeper, Ranges.EMPTY);
+      Ranges held = heldBy(keeper, stream);
       if (held.contains(from)) {
         holders.put(keeper, Objects.requireNonNull(stores.get(keeper)));
         end = Math.min(end, held.runEnd(from));
       }
     }
     return context.manifest.isMetBy(holders) ? end : from - 1;
-  }
-
-  /** Returns the stable events of a stream that no keeper has announced. */
-  Ranges unavailable(KeptStream stream) {
-    long known = stream.stable;
-    for (Ranges held : stream.copies.values()) {
-      // An announcement with the most intervals may have been cut off.
-      known = held.size() < StreamState.MAX_INTERVALS ? known : Math.min(known, held.highest());
-    }
-    Ranges missing = Ranges.of(1, known).minus(stream.gone).minus(stream.synced);
-    return stream.copies.values().stream().reduce(missing, Ranges::minus);
   }
 
   /**
@@ -513,15 +374,35 @@ final class StreamIndex {
     Ranges missing = Ranges.EMPTY;
     Ranges own = stream.synced.minus(stream.gone);
     for (int i = 0; i < own.size(); i++) {
-      long done = own.first(i) - 1;
-      for (long end = replicatedUpTo(stream, done + 1);
-          end > done;
-          end = replicatedUpTo(stream, done + 1)) {
-        done = end;
-      }
+      long done = endOfReplicated(stream, own.first(i) - 1);
       missing = missing.union(Ranges.of(done + 1, own.last(i)));
     }
     return missing;
+  }
+
+  private Ranges heldBy(PeerId keeper, KeptStream stream) {
+    return keeper.equals(context.self)
+        ? stream.synced
+        : stream.copies.getOrDefault(keeper, Ranges.EMPTY);
+  }
+
+  /**
+   * Returns where each stream ends without a gap, or null until all of some keepers hold all those
+   * events.
+   */
+  @Nullable List<StreamEnd> commonEnds(Collection<PeerId> keepers) {
+    List<StreamEnd> ends = new ArrayList<>();
+    for (KeptStream stream : streams.values()) {
+      List<Ranges> copies = keepers.stream().map(member -> heldBy(member, stream)).toList();
+      Ranges known = copies.stream().reduce(stream.gone, Ranges::union);
+      long last = known.runEnd(stream.stable + 1);
+      Ranges needed = known.intersect(Ranges.of(1, last)).minus(stream.gone);
+      if (!copies.stream().allMatch(held -> needed.minus(held).isEmpty())) {
+        return null;
+      }
+      ends.add(new StreamEnd(stream.id, last, stream.lastMs, 0, Bytes.EMPTY));
+    }
+    return ends;
   }
 
   /** Returns the timestamp of the oldest stable event that is held after a position, or 0. */

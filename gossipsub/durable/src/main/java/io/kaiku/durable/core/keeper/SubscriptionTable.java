@@ -4,15 +4,10 @@ import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.BucketState;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.durable.core.rpc.DurableMessage.Claim;
-import io.kaiku.durable.core.rpc.DurableMessage.Grant;
-import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
-import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.DurableMessage.Refused;
 import io.kaiku.durable.core.rpc.FailureState;
-import io.kaiku.durable.core.rpc.Generation;
 import io.kaiku.durable.core.rpc.InterventionState;
 import io.kaiku.durable.core.rpc.KeeperStatus;
 import io.kaiku.durable.core.rpc.Limit;
@@ -21,9 +16,7 @@ import io.kaiku.durable.core.rpc.SubscriptionDetails;
 import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.proto.Wire;
 import io.kaiku.gossipsub.core.rpc.StreamId;
-import io.kaiku.kernel.access.OwnedName;
 import io.kaiku.kernel.bytes.Bytes;
-import io.kaiku.kernel.id.PeerId;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -64,12 +57,6 @@ final class SubscriptionTable {
   private static final long MAX_CHANGES_STEP = 1 << 20;
 
   /**
-   * The most bytes of offsets in a {@link Grant}, and the most of finished events beyond them.
-   * Those that are left out cause repeats.
-   */
-  private static final int MAX_GRANT_BYTES = 2 << 20;
-
-  /**
    * The size of the state, with a position of each subscription in each stream, at which managers
    * cannot create more subscriptions.
    */
@@ -93,14 +80,11 @@ final class SubscriptionTable {
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Map<String, KeptSubscription> entries = new TreeMap<>();
-  private final long votesFromMs;
   private long generations;
 
-  SubscriptionTable(
-      KeeperContext context, StreamIndex streams, SavedState saved, long leaseDelayMs) {
+  SubscriptionTable(KeeperContext context, StreamIndex streams, SavedState saved) {
     this.context = context;
     this.streams = streams;
-    this.votesFromMs = context.nowMs + leaseDelayMs;
     for (Definition definition : saved.definitions) {
       entries.put(definition.name(), new KeptSubscription(context, streams, definition));
       context.changes.touch(new KeeperContext.DefinitionChange(definition.name()));
@@ -312,7 +296,7 @@ final class SubscriptionTable {
    * Merges a failure state. A lack of space is no reason to refuse it, because its loss only causes
    * further attempts.
    */
-  private void mergeFailures(KeptSubscription entry, FailureState state) {
+  void mergeFailures(KeptSubscription entry, FailureState state) {
     boolean hasRoom = context.store.stateBytes() < MAX_FAILURES_BYTES;
     long maxToken = entry.leases.maxToken(context.clockMs);
     List<BucketState> buckets =
@@ -328,7 +312,7 @@ final class SubscriptionTable {
         entry.failures.save();
       }
     } catch (StoreException.Full e) {
-      context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
+      context.out.emitFull(e);
     }
   }
 
@@ -452,91 +436,6 @@ final class SubscriptionTable {
     return bytes + offsets.maxEncodedSize();
   }
 
-  /** Returns the response to a heartbeat, to be sent after the sync, or null if it is ignored. */
-  @Nullable DurableMessage onHeartbeat(PeerId from, Heartbeat heartbeat) {
-    KeptSubscription entry = entries.get(heartbeat.name());
-    if (entry == null) {
-      return grant(
-          heartbeat,
-          null,
-          new Progress(heartbeat.name(), Generation.NONE, 0, Collections.emptyMap()),
-          new Leases(0, 0, 0, List.of()),
-          null,
-          null);
-    }
-    if (!entry.leases.hasRoomFor(heartbeat, context.nowMs)) {
-      return new Refused(heartbeat.client(), heartbeat.request(), Refusal.CONSUMER_LIMIT);
-    }
-    if (heartbeat.subjectsTag() == 0 && entry.definition.options().subjectsChangedMs() > 0) {
-      // Such a member would go on skipping the events of an added subject.
-      return new Refused(heartbeat.client(), heartbeat.request(), Refusal.SUBJECTS_CHANGED);
-    }
-    if (entry.leases.isObsolete(from, heartbeat)) {
-      return null;
-    }
-    Generation generation = entry.definition.generation();
-    boolean isCurrent = generation.equals(heartbeat.generation()) && !entry.definition.deleted();
-    // In a postbox, every heartbeat counts as use, so a recipient resumes however long it was
-    // offline.
-    long usedMs = heartbeat.reading() || context.isPostbox ? nextUseMs(entry) : 0;
-    Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>(heartbeat.offsets());
-    offsets.keySet().removeIf(Predicate.not(mayHaveOffset(heartbeat.name())));
-    Refusal commitRefusal =
-        commit(new Progress(heartbeat.name(), heartbeat.generation(), usedMs, offsets));
-    FailureState failures = heartbeat.failures();
-    if (failures != null
-        && isCurrent
-        && (!failures.equals(FailureState.EMPTY) || entry.failures.retries.hasPending())) {
-      // Only managers add skips and retries.
-      mergeFailures(
-          entry,
-          new FailureState(
-              failures.buckets(),
-              List.of(),
-              List.of(),
-              context.isPostbox ? List.of() : failures.resolved()));
-      for (Bytes batch : entry.failures.retries.batchesOf(failures.retries())) {
-        context.out.send(
-            from, new PagePart(heartbeat.client(), PagePart.FOR_RETRIES, List.of(batch)));
-      }
-    }
-    boolean isAlone = context.manifest.keepers().size() == 1;
-    // With several keepers, a store that was wiped or restored must grant no new lease before
-    // those that it has forgotten have ended.
-    boolean mayVote = isAlone || context.nowMs >= votesFromMs;
-    LeaseTable.Standing before = entry.leases.standingOf(heartbeat.client());
-    Leases leases =
-        save(
-            entry.leases,
-            heartbeat,
-            entry.leases.vote(
-                from, heartbeat, mayVote, isAlone, isCurrent, context.nowMs, context.clockMs));
-    if (OwnedName.siteOf(context.topic) != null) {
-      entry.leases.nudgeIfChanged(heartbeat.client(), before, context.out::send);
-    }
-    long acquired =
-        leases.granted()
-            & heartbeat.claims().stream()
-                .filter(claim -> !claim.renewal())
-                .mapToLong(Claim::buckets)
-                .reduce(0, (some, more) -> some | more);
-    Progress progress =
-        entry.progressWith(
-            acquired == 0 ? Collections.emptyMap() : offsetsForGrant(entry, acquired),
-            entry.failures.forGrant(leases.granted(), acquired));
-    boolean hasOtherSubjects =
-        isCurrent
-            && heartbeat.subjectsTag() != 0
-            && heartbeat.subjectsTag() != entry.definition.subjectsTag();
-    return grant(
-        heartbeat,
-        generation.replaces(heartbeat.generation()) || hasOtherSubjects ? entry.definition : null,
-        failures == null ? progress.onlyOffsets() : progress,
-        leases,
-        commitRefusal,
-        entry.leases.otherRoleThan(heartbeat.role(), context.nowMs));
-  }
-
   /**
    * Returns a new time of use, or 0 if none is due. It is derived from the retention horizon, so
    * one wrong clock has no effect, and it advances in coarse steps to save writes.
@@ -571,66 +470,9 @@ final class SubscriptionTable {
     try {
       return merge(progress, MAX_STATE_BYTES) ? null : Refusal.STATE_LIMIT;
     } catch (StoreException.Full e) {
-      context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
+      context.out.emitFull(e);
       return Refusal.DISK_FULL;
     }
-  }
-
-  /**
-   * Stores a vote, and returns the part that may be sent. Without space, that is the renewals,
-   * whose leases a majority has already stored.
-   */
-  private Leases save(LeaseTable table, Heartbeat heartbeat, Leases vote) {
-    try {
-      table.save(state -> SavedState.putLeases(context.store, heartbeat.name(), state));
-      return vote;
-    } catch (StoreException.Full e) {
-      context.out.emit(new KeeperEvent.Full(String.valueOf(e.getMessage())));
-      long renewed =
-          heartbeat.claims().stream()
-              .filter(Claim::renewal)
-              .mapToLong(Claim::buckets)
-              .reduce(0, (some, more) -> some | more);
-      // The other members are omitted, because they could not take over the buckets of this one.
-      return new Leases(vote.granted() & renewed, vote.outbid(), vote.highestToken(), List.of());
-    }
-  }
-
-  private Grant grant(
-      Heartbeat heartbeat,
-      @Nullable Definition definition,
-      Progress progress,
-      Leases leases,
-      @Nullable Refusal commitRefusal,
-      @Nullable String otherRole) {
-    return new Grant(
-        heartbeat.client(),
-        heartbeat.request(),
-        context.manifest.version(),
-        context.horizonMs,
-        definition,
-        progress,
-        leases,
-        commitRefusal,
-        otherRole);
-  }
-
-  private static Map<StreamId, BucketOffsets> offsetsForGrant(
-      KeptSubscription entry, long acquired) {
-    Map<StreamId, BucketOffsets> offsets = new LinkedHashMap<>();
-    long bytes = 0;
-    long aheadBytes = 0;
-    for (var known : entry.offsets.entrySet()) {
-      BucketOffsets plain = known.getValue().onlyOffsets();
-      BucketOffsets full = known.getValue().withAheadOf(acquired);
-      bytes += plain.maxEncodedSize();
-      aheadBytes += full.maxEncodedSize() - plain.maxEncodedSize();
-      BucketOffsets exact = aheadBytes <= MAX_GRANT_BYTES ? full : plain;
-      offsets.put(
-          known.getKey(),
-          bytes <= MAX_GRANT_BYTES ? exact : BucketOffsets.of(known.getValue().lowest(-1)));
-    }
-    return offsets;
   }
 
   /** Forgets the offsets of the streams that the index has not known at two calls. */

@@ -22,7 +22,6 @@ final class TopicWriter {
   private final KeeperContext context;
   private final StreamIndex streams;
   private final Appender appender;
-  private final GroupView group;
 
   /** The records for which there has been no space yet. */
   private final Deque<KeptBatch> unwritten = new ArrayDeque<>(1);
@@ -33,8 +32,7 @@ final class TopicWriter {
   private long unwrittenBytes;
   private Bytes lastHash = Bytes.EMPTY;
 
-  TopicWriter(KeeperContext context, StreamIndex streams, Appender appender, GroupView group) {
-    this.group = group;
+  TopicWriter(KeeperContext context, StreamIndex streams, Appender appender) {
     this.context = context;
     this.streams = streams;
     this.appender = appender;
@@ -88,7 +86,7 @@ final class TopicWriter {
    */
   private List<KeptBatch> nextRun() {
     KeptBatch first = unwritten.getFirst();
-    StreamIndex.KeptStream stream = streams.get(first.stream());
+    KeptStream stream = streams.get(first.stream());
     if (unwritten.size() == 1
         || context.store.held(first.stream()).highest() >= first.first()
         || (stream != null && stream.gone.highest() >= first.first())) {
@@ -146,7 +144,7 @@ final class TopicWriter {
   private int write(List<KeptBatch> run) {
     KeptBatch record = run.getFirst();
     StreamId id = record.stream();
-    StreamIndex.KeptStream stream = streams.get(id);
+    KeptStream stream = streams.get(id);
     if (stream != null && stream.gone.runEnd(record.first()) >= record.last()) {
       return 1;
     }
@@ -157,7 +155,7 @@ final class TopicWriter {
     }
     if (!context.store.held(id).intersect(Ranges.of(record.first(), record.last())).isEmpty()
         || !followsPredecessor(record)) {
-      group.onDiverged(
+      context.group.onDiverged(
           "its store has other events of topic "
               + context.topic
               + " around offset "

@@ -1,6 +1,5 @@
 package io.kaiku.durable.core.keeper;
 
-import io.kaiku.durable.core.keeper.StreamIndex.KeptStream;
 import io.kaiku.durable.core.rpc.Duplicates;
 import io.kaiku.durable.core.rpc.KeptBatch;
 import io.kaiku.durable.core.rpc.Manifest;

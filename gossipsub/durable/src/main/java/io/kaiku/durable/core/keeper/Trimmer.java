@@ -1,9 +1,9 @@
 package io.kaiku.durable.core.keeper;
 
-import io.kaiku.durable.core.keeper.StreamIndex.KeptStream;
 import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.KeptBatch;
+import io.kaiku.durable.core.rpc.LogStream;
 import io.kaiku.durable.core.rpc.Trimming;
 import io.kaiku.durable.core.store.Ranges;
 import io.kaiku.gossipsub.core.rpc.EventAttributes;
@@ -163,7 +163,7 @@ final class Trimmer {
       confirmed = View.EMPTY;
     }
     budgetBytes = STEP_BYTES;
-    context.order.applyPurge();
+    applyPurge();
     // Unlike a work queue, a topic can give up the policy INTEREST.
     if (policy == Trimming.Policy.WORK_QUEUE
         || (policy == Trimming.Policy.INTEREST && context.order.knowsSettings())) {
@@ -180,6 +180,20 @@ final class Trimmer {
       }
     }
     return budgetBytes > 0;
+  }
+
+  /** Marks the purged events as gone. */
+  private void applyPurge() {
+    long purged = context.order.purged();
+    for (KeptStream stream : purged == 0 ? List.<KeptStream>of() : streams.all()) {
+      streams.markGone(
+          stream, Ranges.of(1, Math.min(stream.stable, lastPurgedIn(stream.id, purged))));
+    }
+  }
+
+  private static long lastPurgedIn(StreamId stream, long purged) {
+    LogStream fields = LogStream.of(stream);
+    return fields == null ? Long.MAX_VALUE : Math.max(0, purged - fields.base());
   }
 
   /** Marks the events that a view may release. A later subscription holds all its events. */

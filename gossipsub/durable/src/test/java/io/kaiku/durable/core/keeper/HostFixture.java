@@ -47,8 +47,8 @@ final class HostFixture {
   final List<String> warnings = new ArrayList<>();
 
   private KeeperPeer host;
-  private final List<KeeperHost.Timer> ticks = new ArrayList<>();
-  private Keeper.Config config;
+  private final List<KeeperTimer> ticks = new ArrayList<>();
+  private KeeperConfig config;
   private long nowMs = 1;
 
   static Manifest manifest(long version, Manifest.Retention retention) {
@@ -58,10 +58,10 @@ final class HostFixture {
 
   /** Starts the keeper, or restarts it on the same store. */
   void start(String name, Manifest manifest) {
-    start(new Keeper.Config(name, SELF, manifest, 0, message -> true, ms -> ms));
+    start(new KeeperConfig(name, SELF, manifest, 0, message -> true, ms -> ms));
   }
 
-  void start(Keeper.Config next) {
+  void start(KeeperConfig next) {
     config = next;
     Manifest manifest = next.manifest();
     var spec = new TopicSpec(manifest.retention(), manifest.access(), 0, 0, 0, manifest.version());
@@ -77,7 +77,7 @@ final class HostFixture {
             settings,
             List.of(),
             (peer, request) -> false,
-            (name, own) -> new Keeper.Config(name, SELF, own, 0, next.isSigned(), next.clock()),
+            (name, own) -> new KeeperConfig(name, SELF, own, 0, next.isSigned(), next.clock()),
             () -> {
               throw new AssertionError("it has no table");
             },
@@ -96,7 +96,7 @@ final class HostFixture {
   /** Lets time pass, and returns what the keeper sends then. */
   List<DurableMessage> advance(long durationMs) {
     nowMs += durationMs;
-    List<KeeperHost.Timer> due = List.copyOf(ticks);
+    List<KeeperTimer> due = List.copyOf(ticks);
     ticks.clear();
     // An idle topic gets a tick only now and then, and a request would get a response.
     List<DurableMessage> sent = send(SELF, new DurableMessage.Defined(0, 0, 0));
@@ -134,17 +134,17 @@ final class HostFixture {
         request(author, new Append(batch.stream().epoch(), 0, List.of(batch.message().encoded())));
   }
 
-  private List<DurableMessage> step(In<KeeperPeer.Command, Envelope, KeeperHost.Timer> in) {
-    var out = new Outbox<Envelope, KeeperHost.Timer, KeeperHost.Event>();
+  private List<DurableMessage> step(In<KeeperPeer.Command, Envelope, KeeperTimer> in) {
+    var out = new Outbox<Envelope, KeeperTimer, TaggedEvent>();
     host.handle(in, nowMs, out);
     List<DurableMessage> sent = new ArrayList<>();
     for (var effect : out.effects()) {
       switch (effect) {
         case Out.Send(PeerId to, Envelope envelope) -> sent.add(overTheWire(envelope));
-        case Out.After(long delayMs, KeeperHost.Timer timer) when delayMs == 0 ->
+        case Out.After(long delayMs, KeeperTimer timer) when delayMs == 0 ->
             sent.addAll(step(new In.Fired<>(timer)));
-        case Out.After(long delayMs, KeeperHost.Timer timer) -> ticks.add(timer);
-        case Out.Emit(KeeperHost.Event(String name, KeeperEvent.Warning(String text))) ->
+        case Out.After(long delayMs, KeeperTimer timer) -> ticks.add(timer);
+        case Out.Emit(TaggedEvent(String name, KeeperEvent.Warning(String text))) ->
             warnings.add(name + ": " + text);
         default -> {}
       }

@@ -20,7 +20,7 @@ class RetentionClockPropertyTest {
       var random = new SplittableRandom(seed);
       var errorMs = new AtomicLong();
       var config =
-          new Keeper.Config(
+          new KeeperConfig(
               "orders",
               HostFixture.SELF,
               MANIFEST,

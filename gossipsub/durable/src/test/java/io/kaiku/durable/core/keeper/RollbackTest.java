@@ -42,7 +42,7 @@ class RollbackTest {
     keeper.advance(1_000);
     TopicStore store = keeper.store.topic("orders");
     SavedState.putHorizon(store, 23 * DAY_MS);
-    SavedState.putClock(store, new RetentionClock.Saved(1, 0));
+    SavedState.putClock(store, new SavedState.Clock(1, 0));
 
     keeper.start("orders", manifest(1, 7));
     assertThat(keeper.status().report().getHeld()).isEqualTo(3);

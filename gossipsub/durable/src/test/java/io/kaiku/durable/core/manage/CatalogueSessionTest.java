@@ -7,8 +7,8 @@ import io.kaiku.durable.core.client.MemoryShare;
 import io.kaiku.durable.core.client.RequestEvent;
 import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.group.KeeperPeer;
-import io.kaiku.durable.core.keeper.Keeper;
-import io.kaiku.durable.core.keeper.KeeperHost;
+import io.kaiku.durable.core.keeper.KeeperConfig;
+import io.kaiku.durable.core.keeper.KeeperTimer;
 import io.kaiku.durable.core.log.LogStore;
 import io.kaiku.durable.core.rpc.CatalogueReply;
 import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
@@ -173,7 +173,7 @@ class CatalogueSessionTest {
             List.of(prefixes),
             (peer, request) -> true,
             (topic, manifest) ->
-                new Keeper.Config(topic, self, manifest, 0, message -> true, ms -> ms),
+                new KeeperConfig(topic, self, manifest, 0, message -> true, ms -> ms),
             () -> {
               throw new AssertionError("it has no table");
             },
@@ -189,7 +189,7 @@ class CatalogueSessionTest {
     return keepers.get(self);
   }
 
-  private void stepKeeper(PeerId keeper, In<KeeperPeer.Command, Envelope, KeeperHost.Timer> in) {
+  private void stepKeeper(PeerId keeper, In<KeeperPeer.Command, Envelope, KeeperTimer> in) {
     if (keepers.containsKey(keeper)) {
       step(
           keepers.get(keeper),
