@@ -185,7 +185,7 @@ public final class CatalogueClient {
           DurableFailure.of(CatalogueReply.Outcome.REFUSED, objection));
     }
     try {
-      return module.start(call).result;
+      return module.clients.start(call).result;
     } catch (DurableFailure e) {
       return CompletableFuture.failedFuture(e);
     }

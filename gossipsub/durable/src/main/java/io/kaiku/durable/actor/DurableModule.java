@@ -1,5 +1,6 @@
 package io.kaiku.durable.actor;
 
+import io.kaiku.durable.actor.ClientRegistry.Destination;
 import io.kaiku.durable.core.client.SubscriptionChange;
 import io.kaiku.durable.core.consume.CoalescedHeartbeat;
 import io.kaiku.durable.core.consume.JoinQueue;
@@ -16,7 +17,6 @@ import io.kaiku.durable.core.store.StoreException;
 import io.kaiku.durable.file.FileSnapshot;
 import io.kaiku.gossipsub.actor.GossipsubModule;
 import io.kaiku.gossipsub.actor.PubSub;
-import io.kaiku.gossipsub.actor.PublishWindow;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.kernel.access.Claim;
 import io.kaiku.kernel.access.Denial;
@@ -26,9 +26,6 @@ import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.node.PeerConfig;
-import io.kaiku.node.metrics.LogThrottle;
-import io.kaiku.node.metrics.MetricNames;
-import io.kaiku.node.metrics.Metrics;
 import io.kaiku.node.protocol.Incarnation;
 import io.kaiku.node.protocol.ProtocolContext;
 import io.kaiku.node.protocol.ProtocolModule;
@@ -42,10 +39,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.Behavior;
 import org.jspecify.annotations.Nullable;
@@ -67,7 +62,6 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   static final Executor CALLBACKS = task -> Thread.ofVirtual().name("kaiku-callback").start(task);
 
   private static final Logger LOG = LoggerFactory.getLogger(DurableModule.class);
-  private static final int MAX_CLIENTS = 4_096;
 
   final String dataCentre;
   final KeeperFinder finder;
@@ -81,14 +75,9 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   final CoalescedHeartbeat heartbeat = new CoalescedHeartbeat(new SecureRandom().nextLong());
   final JoinQueue joins = new JoinQueue();
   final PublisherMetrics publisherMetrics;
-  final Set<TopicClient<?, ?, ?>> clients = ConcurrentHashMap.newKeySet();
-  final Map<Destination, TopicPublisher> publishers = new ConcurrentHashMap<>();
-
-  /** The running clients, by the ID in their messages. */
-  final Map<Long, TopicClient<?, ?, ?>> routes = new ConcurrentHashMap<>();
+  final ClientRegistry clients;
 
   volatile @Nullable KeeperActor keeper;
-  volatile @Nullable RoutingActor root;
   volatile @Nullable GossipsubModule gossipsub;
 
   private final DurableSettings settings;
@@ -97,17 +86,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   private final TopicLists lists;
   private final KeeperSetup setup;
   private final PublishWindows windows = new PublishWindows();
-  private final List<Runnable> gaugeRemovers = new ArrayList<>();
-  private final LogThrottle limitLog = new LogThrottle();
   private volatile @Nullable ExternalBackend external;
-  private boolean stopped;
-
-  /** What a publisher writes to: a topic, or one mailbox of a postbox. */
-  record Destination(String topic, @Nullable Mailbox mailbox) {
-    Destination {
-      mailbox = Mailbox.isPostbox(topic) ? mailbox : null;
-    }
-  }
 
   /** A message to the actor. */
   public sealed interface Command {}
@@ -141,6 +120,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
       DurableSettings settings, PeerId self, String dataCentre, Announcements announcements) {
     this.settings = settings;
     this.self = self;
+    this.clients = new ClientRegistry(self);
     this.publisherMetrics = new PublisherMetrics(self);
     this.dataCentre = dataCentre;
     this.sites = new UsedSites(settings.site, dataCentre);
@@ -393,15 +373,14 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
   }
 
   TopicPublisher publisher(Destination destination, PubSub pubSub) {
-    TopicPublisher running = publishers.get(destination);
-    return running != null ? running : addPublisher(destination, pubSub);
-  }
-
-  private synchronized TopicPublisher addPublisher(Destination destination, PubSub pubSub) {
-    requireRoom(destination.topic, true);
-    PublishWindow window = windows.of(destination.topic, pubSub.settings());
-    return publishers.computeIfAbsent(
-        destination, same -> start(new TopicPublisher(this, destination, window, pubSub)));
+    TopicPublisher running = clients.publishers.get(destination);
+    return running != null
+        ? running
+        : clients.addPublisher(
+            destination,
+            () ->
+                new TopicPublisher(
+                    this, destination, windows.of(destination.topic(), pubSub.settings()), pubSub));
   }
 
   @Override
@@ -411,12 +390,12 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
       MemberHost.Application application,
       MemberHost.Environment environment) {
     var host = new MemberHost(this, topic, options.name(), application, environment);
-    return start(new SubscriptionClient(this, options, host)).host;
+    return clients.start(new SubscriptionClient(this, options, host)).host;
   }
 
   @Override
   public TopicReplay replay(String topic, StartPoint start, boolean follows) {
-    return start(new TopicReplay(this, topic, start, follows));
+    return clients.start(new TopicReplay(this, topic, start, follows));
   }
 
   /**
@@ -425,31 +404,24 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
    */
   public CompletableFuture<Void> commit(String topic, String subscription) {
     return CompletableFuture.allOf(
-        membersOf(topic, subscription)
+        clients
+            .membersOf(topic, subscription)
             .map(SubscriptionClient::commit)
             .toArray(CompletableFuture<?>[]::new));
   }
 
   /** Sends {@link SubscriptionMember.Pause} to this peer's members of a subscription at keepers. */
   public void pause(String topic, String subscription, boolean isPaused) {
-    membersOf(topic, subscription).forEach(member -> member.pause(isPaused));
+    clients.membersOf(topic, subscription).forEach(member -> member.pause(isPaused));
   }
 
   /** Returns the outlook of this peer's member of a subscription at keepers. */
   public SubscriptionMember.Outlook outlookOf(String topic, String subscription) {
-    return membersOf(topic, subscription)
+    return clients
+        .membersOf(topic, subscription)
         .findAny()
         .map(member -> member.outlook.get())
         .orElse(SubscriptionMember.Outlook.UNKNOWN);
-  }
-
-  private Stream<SubscriptionClient> membersOf(String topic, String subscription) {
-    return clients.stream()
-        .filter(client -> client.topic.equals(topic))
-        .filter(SubscriptionClient.class::isInstance)
-        .map(SubscriptionClient.class::cast)
-        .filter(member -> member.options.name().equals(subscription))
-        .filter(member -> !member.host.isStopping());
   }
 
   @Override
@@ -470,60 +442,10 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   private <C, R> CompletionStage<R> run(
       String topic, TopicRequest.Factory<C, R> factory, C request) {
-    return start(new TopicRequest<>(this, topic, "request", factory, request)).result.copy();
-  }
-
-  /**
-   * Publishers are counted apart, so that they never keep a consumer from starting. Dead letters
-   * have room in reserve, because a consumer would stop without a publisher for them.
-   */
-  private void requireRoom(String topic, boolean isPublisher) {
-    if (stopped) {
-      throw DurableFailure.stopped();
-    }
-    int count = isPublisher ? publishers.size() : otherClients();
-    String kind =
-        isPublisher
-            ? "publishers of durable topics; that of a postbox recipient ends after a minute"
-                + " without a message"
-            : "consumers, replays and requests of durable topics";
-    if (count >= (DeadLetterRecord.isDeadLetters(topic) ? 2 : 1) * MAX_CLIENTS) {
-      throw new DurableFailure(
-          DurableFailure.Kind.UNAVAILABLE, "this peer already has " + MAX_CLIENTS + " " + kind);
-    }
-    if (count >= MAX_CLIENTS * 4 / 5 && limitLog.record(1, System.nanoTime() / 1_000_000) > 0) {
-      LOG.warn("this peer has {} of at most {} {}", count, MAX_CLIENTS, kind);
-    }
-  }
-
-  private int otherClients() {
-    return clients.size() - publishers.size();
-  }
-
-  /** Exports the use of the limits on clients, from the first client on. */
-  private void exportLimits() {
-    if (gaugeRemovers.isEmpty()) {
-      exportLimit("durable.publishers", publishers::size);
-      exportLimit("durable.clients", this::otherClients);
-    }
-  }
-
-  private void exportLimit(String limit, LongSupplier held) {
-    Map<String, String> tags = Map.of("peer", Metrics.peerTag(self), "limit", limit);
-    gaugeRemovers.add(Metrics.gauge(MetricNames.LIMITS_HELD, tags, held));
-    gaugeRemovers.add(Metrics.gauge(MetricNames.LIMITS_MAX, tags, () -> MAX_CLIENTS));
-  }
-
-  /** Starts a client, or throws {@link DurableFailure}. */
-  synchronized <K extends TopicClient<?, ?, ?>> K start(K client) {
-    requireRoom(client.topic, client instanceof TopicPublisher);
-    exportLimits();
-    clients.add(client);
-    RoutingActor current = root;
-    if (current != null) {
-      current.onOpened(client);
-    }
-    return client;
+    return clients
+        .start(new TopicRequest<>(this, topic, "request", factory, request))
+        .result
+        .copy();
   }
 
   /**
@@ -552,9 +474,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   private List<MemberHost> members() {
     return Stream.concat(
-            clients.stream()
-                .filter(SubscriptionClient.class::isInstance)
-                .map(client -> ((SubscriptionClient) client).host),
+            clients.members().map(member -> member.host),
             Stream.ofNullable(external).flatMap(backend -> backend.members().stream()))
         .toList();
   }
@@ -566,12 +486,7 @@ public final class DurableModule implements ProtocolModule<DurableModule.Command
 
   /** Ends all clients and closes the store. The actors must have ended. It blocks. Idempotent. */
   public void close() {
-    synchronized (this) {
-      stopped = true;
-      gaugeRemovers.forEach(Runnable::run);
-      gaugeRemovers.clear();
-    }
-    clients.forEach(TopicClient::abort);
+    clients.close();
     Optional.ofNullable(external).ifPresent(ExternalBackend::close);
     publisherMetrics.close();
     Optional.ofNullable(keeper).ifPresent(KeeperActor::close);

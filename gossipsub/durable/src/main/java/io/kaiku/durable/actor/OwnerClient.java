@@ -50,7 +50,7 @@ public final class OwnerClient
 
   /** Starts it, or throws {@link DurableFailure}. */
   public void start() {
-    var unused = module.start(this);
+    var unused = module.clients.start(this);
   }
 
   /** Passes a bucket on, because the application has stopped its work. */

@@ -102,12 +102,12 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   private static void noCredit() {}
 
   private void begin() {
-    module.root = this;
+    module.clients.root = this;
     KeeperActor keeper = module.keeper;
     if (keeper != null) {
       spawn("keeper", keeper, this::send, DispatcherSelector.blocking());
     }
-    module.clients.forEach(this::spawn);
+    module.clients.all.forEach(this::spawn);
   }
 
   /** Starts the actor of a new client. Thread-safe. */
@@ -224,10 +224,10 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   private @Nullable TopicClient<?, ?, ?> clientOf(Envelope envelope) {
     TopicClient<?, ?, ?> client =
         switch (envelope.message()) {
-          case DurableMessage.Response response -> module.routes.get(response.client());
+          case DurableMessage.Response response -> module.clients.routes.get(response.client());
           case Ack ack ->
-              module.publishers.get(
-                  new DurableModule.Destination(envelope.topic(), Mailbox.ofEpoch(ack.epoch())));
+              module.clients.publishers.get(
+                  new ClientRegistry.Destination(envelope.topic(), Mailbox.ofEpoch(ack.epoch())));
           default -> null;
         };
     return client != null
@@ -267,7 +267,7 @@ final class RoutingActor extends StateMachineAdapter<DurableModule.Command, Enve
   }
 
   private void forEachChild(Consumer<ChildActor<?, ?, ?, ?>> action) {
-    module.clients.forEach(action);
+    module.clients.all.forEach(action);
     Optional.ofNullable(module.keeper).ifPresent(action);
   }
 

@@ -11,10 +11,11 @@ import org.jspecify.annotations.Nullable;
  * such a stream, because a new one would count against the keepers' limit. Thread-safe.
  */
 final class SuspendedStreams {
-  private final SequencedMap<DurableModule.Destination, OpenStream> streams = new LinkedHashMap<>();
+  private final SequencedMap<ClientRegistry.Destination, OpenStream> streams =
+      new LinkedHashMap<>();
 
   /** Adds a stream, and drops the oldest one if there are too many. */
-  synchronized void put(DurableModule.Destination destination, OpenStream stream) {
+  synchronized void put(ClientRegistry.Destination destination, OpenStream stream) {
     streams.putLast(destination, stream);
     if (streams.size() > DurableMessage.MAX_STREAMS) {
       streams.pollFirstEntry();
@@ -22,7 +23,7 @@ final class SuspendedStreams {
   }
 
   /** Removes and returns the stream of a destination, or returns null. */
-  synchronized @Nullable OpenStream take(DurableModule.Destination destination) {
+  synchronized @Nullable OpenStream take(ClientRegistry.Destination destination) {
     return streams.remove(destination);
   }
 }

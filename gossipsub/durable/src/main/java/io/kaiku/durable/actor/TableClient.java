@@ -54,7 +54,7 @@ public final class TableClient {
             readers
                 .computeIfAbsent(
                     new TableReads.Key(topic, isAtWriter),
-                    same -> module.start(new TableReads(module, same)))
+                    same -> module.clients.start(new TableReads(module, same)))
                 .get(key, after);
       }
       return result;
@@ -84,7 +84,7 @@ public final class TableClient {
 
   /** Starts to follow a table in this peer's site, or in the site that takes its writes. */
   public TableFeed follow(String topic, boolean isAtWriter) {
-    return module.start(new TableFeed(module, topic, isAtWriter));
+    return module.clients.start(new TableFeed(module, topic, isAtWriter));
   }
 
   void onEnded(TableReads.Key key, TableReads reader) {

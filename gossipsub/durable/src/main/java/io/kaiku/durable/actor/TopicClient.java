@@ -93,20 +93,20 @@ abstract class TopicClient<C, T, E> extends ChildActor<C, DurableMessage, T, E>
             module.finder.trustFor(topic, this, context),
             memory);
     Machine<C, DurableMessage, T, E> machine = createMachine(config, random);
-    module.routes.put(id, this);
+    module.clients.routes.put(id, this);
     return machine;
   }
 
   @Override
   final void onStop() {
-    module.routes.remove(id);
+    module.clients.routes.remove(id);
     memory.resize(0);
     onInterrupted();
   }
 
   @Override
   final void finish() {
-    module.clients.remove(this);
+    module.clients.all.remove(this);
     super.finish();
   }
 

@@ -49,7 +49,7 @@ public final class TopicPublisher
   private final PubSub pubSub;
 
   private final PublishWindow window;
-  private final DurableModule.Destination destination;
+  private final ClientRegistry.Destination destination;
 
   /** A postbox and dead letters are not gossiped, because their access rules would not apply. */
   private final boolean isLive;
@@ -104,7 +104,7 @@ public final class TopicPublisher
 
   TopicPublisher(
       DurableModule module,
-      DurableModule.Destination destination,
+      ClientRegistry.Destination destination,
       PublishWindow window,
       PubSub pubSub) {
     super(module, destination.topic(), "publisher");
@@ -122,7 +122,7 @@ public final class TopicPublisher
 
   @Override
   public boolean takesRuns() {
-    TopicPublisher current = module.publishers.get(destination);
+    TopicPublisher current = module.clients.publishers.get(destination);
     return current != null && current.hasOneSite;
   }
 
@@ -209,7 +209,7 @@ public final class TopicPublisher
         module.suspended.put(destination, stream);
       }
       finish();
-      module.publishers.remove(destination);
+      module.clients.publishers.remove(destination);
     }
   }
 

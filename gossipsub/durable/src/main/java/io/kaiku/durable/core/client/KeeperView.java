@@ -6,7 +6,6 @@ import io.kaiku.durable.core.rpc.DurableMessage.Description;
 import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
-import io.kaiku.durable.core.rpc.TableRules;
 import io.kaiku.gossipsub.core.rpc.Batch;
 import io.kaiku.kernel.access.Authorizer;
 import io.kaiku.kernel.bytes.Bytes;
@@ -18,7 +17,6 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -72,15 +70,8 @@ public final class KeeperView {
   /** The keepers that have not responded to their latest probe. */
   private final Map<PeerId, OpenProbes> unanswered = new HashMap<>();
 
-  /** The seeds that keep the topic for other sites, and the sites that they have last named. */
-  private final Set<PeerId> elsewhere = new HashSet<>();
+  private final SiteChoice sites;
 
-  private final boolean writes;
-
-  /** The home site of a table to which it writes, or an empty string. */
-  private String home = "";
-
-  private List<String> sites = List.of();
   private List<PeerId> seeds = List.of();
   private Authorizer authorizer = Authorizer.LISTS_ONLY;
   private @Nullable Manifest manifest;
@@ -128,7 +119,7 @@ public final class KeeperView {
 
   /** Creates a view that, if {@code writes}, uses the keepers of a table's home site. */
   public KeeperView(ClientConfig config, boolean writes) {
-    this.writes = writes;
+    this.sites = new SiteChoice(config, writes, this::isReplacedBy);
     this.config = config;
     this.client = config.id();
   }
@@ -231,15 +222,8 @@ public final class KeeperView {
    */
   public void tick(long nowMs, Outbox<DurableMessage, ?, ?> out) {
     if (nowMs >= probeDueMs) {
-      seeds = config.seeds().get();
-      if (!home.isEmpty()) {
-        seeds =
-            Stream.concat(seeds.stream(), config.trust().unlistedKeepersIn(home).stream())
-                .distinct()
-                .toList();
-      }
+      seeds = sites.updateSeeds();
       contacts.keySet().removeIf(peer -> !isTrusted(peer));
-      elsewhere.retainAll(seeds);
 
       Set<PeerId> targets = new LinkedHashSet<>(keepers());
       seeds.stream().filter(seed -> !isBystander(seed, nowMs)).forEach(targets::add);
@@ -270,10 +254,8 @@ public final class KeeperView {
   }
 
   private boolean isBystander(PeerId seed, long nowMs) {
-    if (elsewhere.contains(seed)) {
-      // The home of a table may have moved there.
-      return nearest(nowMs) != null
-          && Collections.disjoint(elsewhere, home.isEmpty() ? List.of() : keepers());
+    if (sites.isElsewhere(seed)) {
+      return nearest(nowMs) != null && !sites.mayHaveMoved(keepers());
     }
     return descriptionOf(seed).refusal() == Refusal.NOT_KEPT
         && nowMs - contactOf(seed).heardMs < BYSTANDER_PROBE_MS
@@ -311,17 +293,10 @@ public final class KeeperView {
       return;
     }
     replacedSinceMs = Math.min(replacedSinceMs, nowMs);
-    if (isRebuiltSite(other) || (keepers().size() == 1 && nowMs - replacedSinceMs >= PATIENCE_MS)) {
+    if (SiteChoice.isRebuiltSite(other, manifest)
+        || (keepers().size() == 1 && nowMs - replacedSinceMs >= PATIENCE_MS)) {
       manifest = other;
     }
-  }
-
-  /** New keepers of a site first import its earlier events, so a client need not wait for them. */
-  private boolean isRebuiltSite(Manifest other) {
-    return manifest != null
-        && other.site().isReplicated()
-        && other.site().name().equals(manifest.site().name())
-        && other.site().isSameTopic(manifest.site());
   }
 
   /** Handles the inputs that concern the view. */
@@ -334,88 +309,15 @@ public final class KeeperView {
 
     } else if (in instanceof In.Received<?, ?, ?> received
         && received.message() instanceof Description response) {
-      onDescription(received.from(), ownPartOf(received.from(), response), nowMs, out);
+      PeerId from = received.from();
+      onDescription(
+          from, sites.ownPartOf(from, seeds.contains(from), response, manifest), nowMs, out);
     }
-  }
-
-  /** Removes the manifest of another site, whose topic has other offsets and subscriptions. */
-  private Description ownPartOf(PeerId from, Description response) {
-    Manifest offered = response.manifest();
-    if (offered == null || !isOtherSite(offered) || !seeds.contains(from)) {
-      elsewhere.remove(from);
-      return response;
-    }
-    elsewhere.add(from);
-    sites = offered.site().all();
-    return Description.ofRefusal(
-        response.client(),
-        response.sentMs(),
-        response.clockMs(),
-        response.store(),
-        Refusal.OTHER_SITE);
-  }
-
-  /**
-   * A client stays with its keepers when their topic gets sites, because a move breaks its order.
-   */
-  private boolean isOtherSite(Manifest offered) {
-    TableRules table = offered.table();
-    if (writes && table != null && offered.site().isReplicated() && !table.home().isEmpty()) {
-      if (offered.site().isRemoved() || (manifest != null && succeeds(manifest, offered))) {
-        return true;
-      }
-      home = table.home();
-      return !table.isWrittenIn(offered.site());
-    }
-    if (manifest != null && manifest.topicId() == offered.topicId()) {
-      return false;
-    }
-    if (!offered.site().isReplicated()) { // A site has lost its sites, as with an old backup.
-      return manifest != null
-          && manifest.site().isReplicated()
-          && !offered.siteName().equals(manifest.siteName())
-          && !isReplacedBy(offered);
-    }
-    String used = manifest == null ? "" : manifest.siteName();
-    return !offered
-        .site()
-        .name()
-        .equals(used.isEmpty() ? config.siteAmong(offered.site().all()) : used);
-  }
-
-  /**
-   * Returns whether a site is the home of a table, and has removed the site of another manifest.
-   */
-  private static boolean succeeds(Manifest later, Manifest earlier) {
-    TableRules table = later.table();
-    return table != null
-        && table.home().equals(later.site().name())
-        && later.site().refusal() == null
-        && earlier.site().isReplicated()
-        && later.site().isSameTopic(earlier.site())
-        && !later.site().all().contains(earlier.site().name());
   }
 
   /** Returns why it has found keepers only in other sites, or null. */
   @Nullable String explainSites() {
-    if (manifest != null || elsewhere.isEmpty()) {
-      return null;
-    }
-    if (!home.isEmpty()) {
-      return "no keeper of "
-          + home
-          + " responds, which is the home site of the table and takes its writes";
-    }
-    String site = config.siteAmong(sites);
-    return sites.contains(site)
-        ? "no keeper of the site "
-            + site
-            + " responds with the topic, and those of its other sites are not used"
-        : "the topic is kept in the sites "
-            + String.join(", ", sites)
-            + ", but this peer is in "
-            + (site.isEmpty() ? "no data centre" : site)
-            + "; make one of them its data centre, or name it in kaiku.durable.site";
+    return manifest == null ? sites.explain() : null;
   }
 
   /** Stops using a keeper as soon as it has lost its right, without waiting for a probe. */
@@ -476,7 +378,7 @@ public final class KeeperView {
     } else if (offered != null
         && (offered.version() > manifest.version()
             || isReplacedBy(offered)
-            || (writes && succeeds(offered, manifest)))) {
+            || sites.movesTo(offered, manifest))) {
       adopt(offered, nowMs, out);
     }
     if (offered != null && keepers().contains(from)) {
@@ -500,7 +402,7 @@ public final class KeeperView {
 
   private boolean offersOtherSite(PeerId seed) {
     Manifest offered = descriptionOf(seed).manifest();
-    return offered != null && isOtherSite(offered);
+    return offered != null && sites.isOtherSite(offered, manifest);
   }
 
   /**
@@ -512,7 +414,7 @@ public final class KeeperView {
     if (offered.site().isReplicated() || site.isEmpty() || site.equals(config.dataCentre())) {
       return false;
     }
-    return (!elsewhere.isEmpty() && sites.contains(config.siteAmong(sites)))
+    return sites.isReplicatedHere()
         || unanswered.entrySet().stream()
             .anyMatch(
                 seed ->

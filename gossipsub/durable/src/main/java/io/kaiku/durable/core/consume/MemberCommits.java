@@ -6,7 +6,11 @@ import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
 import io.kaiku.durable.core.rpc.FailureState;
 import io.kaiku.gossipsub.core.rpc.StreamId;
+import io.kaiku.kernel.machine.Outbox;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
@@ -24,6 +28,15 @@ final class MemberCommits {
       new Uncommitted<>(state -> 1, BucketOffsets.BUCKETS);
   private final Uncommitted<FailureState.Retry, FailureState.Resolved> resolved =
       new Uncommitted<>(letter -> 1, FailureState.MAX_RESOLVED);
+
+  /**
+   * The tokens of the commits that the application has requested, by the first heartbeat that
+   * follows them.
+   */
+  private final NavigableMap<Long, Long> requested = new TreeMap<>();
+
+  /** The heartbeat whose response the dispatcher waits for. */
+  private long awaitedRequest = Long.MAX_VALUE;
 
   MemberCommits(Dispatcher dispatcher) {
     this.dispatcher = dispatcher;
@@ -53,9 +66,43 @@ final class MemberCommits {
             List.copyOf(resolved.send(request).values())));
   }
 
+  /** Records that the application waits for the commit of a heartbeat. */
+  void request(long nextRequest, long token) {
+    requested.put(nextRequest, token);
+  }
+
+  boolean isRequested(long request) {
+    return requested.containsKey(request);
+  }
+
+  boolean hasRequests() {
+    return !requested.isEmpty();
+  }
+
+  /** Records that the dispatcher waits for the response to a heartbeat. */
+  void await(long request) {
+    awaitedRequest = request;
+  }
+
+  /** Returns whether the application or the dispatcher waits for a heartbeat. */
+  boolean isAwaited() {
+    return hasRequests() || awaitedRequest != Long.MAX_VALUE;
+  }
+
+  /** Records that a majority has responded to this heartbeat, or a later one. */
+  void onAnswered(long request) {
+    if (request >= awaitedRequest) {
+      awaitedRequest = Long.MAX_VALUE;
+      dispatcher.onCommitted();
+    }
+  }
+
   /** Records that a majority has stored this heartbeat, or a later one. */
-  void onCommitted(long request) {
+  void onCommitted(long request, Outbox<?, ?, MemberEvent> out) {
     Stream.of(positions, states, resolved).forEach(values -> values.onCommitted(request));
+    Map<Long, Long> fulfilled = requested.headMap(request, true);
+    fulfilled.values().forEach(token -> out.emit(new MemberEvent.Committed(token)));
+    fulfilled.clear();
   }
 
   /** Returns whether the next heartbeat can carry all changes of the position. */

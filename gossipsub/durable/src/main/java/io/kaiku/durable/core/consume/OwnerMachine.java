@@ -75,7 +75,7 @@ public final class OwnerMachine
     member =
         new SubscriptionMember(
             config, options, random, TrialLock.UNSHARED, MemoryShare.NONE, slot, place);
-    member.claimable = name.kind() == OwnedName.Kind.LEADER ? 1 : -1;
+    member.claims.claimable = name.kind() == OwnedName.Kind.LEADER ? 1 : -1;
     slot.observeRenewals(
         sentMs ->
             tenures.forEach(tenure -> tenure.extend(sentMs + LeaseHolder.VALID_MS - STOP_MS)));
@@ -93,8 +93,8 @@ public final class OwnerMachine
               .filter(tenure -> !BucketOffsets.contains(released, tenure.bucket()))
               .toList();
       lapsed &= ~released;
-      member.held &= ~released;
-      member.surrender(released);
+      member.claims.held &= ~released;
+      member.claims.surrender(released);
     }
     member.handle(in, nowMs, effects);
     updateTenures(nowMs, out);
@@ -138,7 +138,7 @@ public final class OwnerMachine
         out.emit(new Lapsed(tenure));
       }
     }
-    long gained = untilMs > nowMs ? kept & ~member.held : 0;
+    long gained = untilMs > nowMs ? kept & ~member.claims.held : 0;
     if (gained != 0) {
       List<Tenure> all = new ArrayList<>(tenures);
       BucketOffsets.forEach(
@@ -148,7 +148,7 @@ public final class OwnerMachine
             out.emit(new Gained(all.getLast()));
           });
       tenures = all;
-      member.held |= gained;
+      member.claims.held |= gained;
     }
   }
 }

@@ -11,10 +11,8 @@ import io.kaiku.durable.core.rpc.BucketOffsets;
 import io.kaiku.durable.core.rpc.CatalogueReply.Outcome;
 import io.kaiku.durable.core.rpc.Definition;
 import io.kaiku.durable.core.rpc.DurableMessage;
-import io.kaiku.durable.core.rpc.DurableMessage.Define;
 import io.kaiku.durable.core.rpc.DurableMessage.Grant;
 import io.kaiku.durable.core.rpc.DurableMessage.Heartbeat;
-import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.DurableMessage.Page;
 import io.kaiku.durable.core.rpc.DurableMessage.PagePart;
 import io.kaiku.durable.core.rpc.DurableMessage.Progress;
@@ -35,10 +33,7 @@ import io.kaiku.kernel.queue.KeyedQueue;
 import io.kaiku.kernel.queue.ProgressTracker;
 import io.kaiku.kernel.queue.QueuePolicy;
 import java.util.List;
-import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
@@ -50,34 +45,22 @@ import org.jspecify.annotations.Nullable;
  * commits how far it has come.
  *
  * <p>Members learn of each other from the keepers, and divide the buckets as {@link BucketShares}
- * describes. An owner finishes its handler before it gives a bucket up, and commits in the message
- * that releases the lease. The next owner gets that progress with its lease, so only a crash or a
- * lapsed lease repeats events. Only handled events are committed, so none is lost even if leases
- * overlap.
+ * describes. The next owner of a bucket gets the progress that {@link BucketClaims} commits on its
+ * release, so only a crash or a lapsed lease repeats events. Only handled events are committed, so
+ * none is lost even if leases overlap.
  *
  * <p>The application takes its tasks from the {@link #queue} between the steps of this machine.
  */
 public final class SubscriptionMember
     implements Machine<SubscriptionMember.Command, DurableMessage, Tick, MemberEvent> {
 
-  private static final long MAX_RELEASE_DELAY_MS = 2_000;
-
-  /**
-   * How long a periodic heartbeat waits for something to report, or for the responses to the
-   * previous one. At a fixed rate, the members of overloaded keepers would fill the queues until
-   * every grant arrived expired.
-   */
-  private static final long HEARTBEAT_PAUSE_MS = 1_000;
-
-  /** That pause while several heartbeats lack their responses. The grants still stay recent. */
-  private static final long CONGESTED_PAUSE_MS = 2_000;
-
   /** The time between two ticks while it waits for its turn to join. */
   private static final long WAITING_TICK_MS = 2_000;
 
+  final BucketClaims claims;
   private final Options options;
+  private final FollowedSubscription subscription;
   private final KeeperView view;
-  private final SubscriptionChange opening;
   private final Dispatcher dispatcher;
   private final StreamReader reader;
   private final LeaseHolder leases;
@@ -92,61 +75,14 @@ public final class SubscriptionMember
   /** Null on a small device, whose only member needs no turn. */
   private final @Nullable Joining joining;
 
-  /** When each recent heartbeat was sent. */
-  private final NavigableMap<Long, Long> sentMs = new TreeMap<>();
-
-  /** The tokens of the open {@link Commit}s, by the first heartbeat that follows them. */
-  private final NavigableMap<Long, Long> requestedCommits = new TreeMap<>();
-
   private MemberPhase phase = MemberPhase.RUNNING;
 
-  /** Null until it has opened the subscription. */
-  private @Nullable Definition definition;
-
-  /** The ID of the topic in which it has opened the subscription. */
-  private long topicId;
-
-  /** The owned buckets that are given up as soon as their handler has returned. */
-  private long leaving;
-
-  /** The buckets that an {@link OwnerMachine} works on. They drain like those of a running job. */
-  long held;
-
-  /** The only buckets that it claims. */
-  long claimable = -1;
-
-  /** Heartbeats are numbered after the requests of the opening. */
-  private long lastRequest = 10;
-
-  /** When a keeper was last known to have this generation. */
-  private long confirmedMs;
-
-  private long usedMs;
-
-  /** When it reports that it is ready, unless it has done so. */
-  private long readyMs = Long.MAX_VALUE;
-
-  /** The heartbeat whose response the dispatcher waits for. */
-  private long awaitedRequest = Long.MAX_VALUE;
-
-  /** When drained buckets are released even if the position does not fit into one heartbeat. */
-  private long releaseMs;
-
-  /** Whether the last heartbeat has only renewed the leases. */
-  private boolean wasIdle;
-
   private boolean isTicking;
-
-  /** Whether a keeper has requested a heartbeat. */
-  private boolean isNudged;
 
   /** The heartbeat that has released its last lease while it stops. */
   private long finalRequest = Long.MAX_VALUE;
 
   private long waitingSinceMs = Long.MAX_VALUE;
-
-  /** Until when it releases its buckets only all at once. */
-  private long holdsAllUntilMs = Long.MIN_VALUE;
 
   /**
    * The options of a member.
@@ -306,14 +242,19 @@ public final class SubscriptionMember
       @Nullable UnaryOperator<Read> pacer) {
     this.options = options;
     this.view = new KeeperView(config);
-    this.opening = new SubscriptionChange(view, random);
+
     this.dispatcher = new Dispatcher(options, view, lock, memory);
     this.commits = new MemberCommits(dispatcher);
     this.votes = new KeeperVotes(view);
     this.reader = new StreamReader(view, dispatcher, pacer);
     this.leases = new LeaseHolder(view);
     this.share = new MemberShare(view, votes, leases);
-    this.heartbeats = new HeartbeatSender(options, view, dispatcher, leases, pacer != null);
+    this.claims = new BucketClaims(options.policy().isSerial(), leases, share, dispatcher, commits);
+    this.subscription =
+        new FollowedSubscription(
+            options, view, new SubscriptionChange(view, random), dispatcher, commits, claims);
+    this.heartbeats =
+        new HeartbeatSender(options, view, dispatcher, leases, votes, commits, pacer != null);
     this.quiescence = slot == null ? null : new Quiescence(view, votes, leases, reader, slot);
     this.joining = place == null ? null : new Joining(view, votes, leases, place);
   }
@@ -333,15 +274,14 @@ public final class SubscriptionMember
     switch (in) {
       case In.Do(Abandon abandon) -> {
         dispatcher.abandon(nowMs);
-        // A call that blocks must not hold the other buckets for long.
-        holdsAllUntilMs = Math.min(holdsAllUntilMs, nowMs + MAX_RELEASE_DELAY_MS);
+        claims.onAbandoned(nowMs);
       }
-      case In.Do(Commit(long token)) -> requestedCommits.put(lastRequest + 1, token);
+      case In.Do(Commit(long token)) -> commits.request(heartbeats.nextRequest(), token);
       case In.Do(Pause(boolean pauses)) -> pause(pauses, nowMs);
       case In.Do(Stop stop) -> phase = phase.advanceTo(MemberPhase.STOPPING);
       case In.Do(StopBroken stop) -> {
         phase = phase.advanceTo(MemberPhase.STOPPING);
-        holdsAllUntilMs = Long.MAX_VALUE;
+        claims.holdTogether();
       }
       case In.Do(StopWhenCaughtUp stop) -> phase = phase.advanceTo(MemberPhase.CATCHING_UP);
       case In.Received(PeerId from, DurableMessage message) -> onMessage(from, message, nowMs, out);
@@ -352,17 +292,14 @@ public final class SubscriptionMember
     if (isTick) {
       tick(nowMs, out);
     }
-    String conflict = reader.conflict();
-    if (conflict != null) {
-      end(new MemberEvent.Failed(conflict), out);
-    }
+    failFor(reader.conflict(), out);
     if (waitsForTurn()) {
       dispatcher.stepProbation();
-    } else if (definition == null) {
+    } else if (!subscription.isOpen()) {
       open(in, nowMs, out);
     }
-    if (definition != null && phase != MemberPhase.ENDED && !waitsForTurn()) {
-      work(definition, isTick, nowMs, out);
+    if (subscription.isOpen() && phase != MemberPhase.ENDED && !waitsForTurn()) {
+      work(isTick, nowMs, out);
     }
     dispatcher.deactivate(leases.expire(nowMs));
     dispatcher.endStep(
@@ -375,7 +312,7 @@ public final class SubscriptionMember
     assert (leases.owned() & ~leases.claimed()) == 0 : "it owns a bucket that it does not claim";
     assert (dispatcher.window.active() & ~leases.owned()) == 0 : "it works without a lease";
     assert leases.validUntilMs() > nowMs : "it relies on a lease that has lapsed";
-    assert definition != null || leases.claimed() == 0 : "it claims before it has opened";
+    assert subscription.isOpen() || leases.claimed() == 0 : "it claims before it has opened";
     assert finalRequest == Long.MAX_VALUE || leases.claimed() == 0 : "it claims after its release";
     return true;
   }
@@ -395,14 +332,7 @@ public final class SubscriptionMember
 
   /** Returns the owned buckets that it intends to keep. */
   long kept() {
-    return owned() & ~leaving;
-  }
-
-  /**
-   * Gives up some buckets in the next step. It claims those of its share again, with a new token.
-   */
-  void surrender(long buckets) {
-    leaving |= buckets & leases.owned();
+    return owned() & ~claims.leaving();
   }
 
   private void tick(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
@@ -430,15 +360,15 @@ public final class SubscriptionMember
     if (joining != null && phase.isStopping()) {
       joining.leave();
     } else if (joining != null) {
-      joining.update(this::isUncommitted, lastRequest + 1, nowMs);
+      joining.update(this::isUncommitted, heartbeats.nextRequest(), nowMs);
     }
     return hasWaited && !waitsForTurn();
   }
 
   private boolean isUncommitted() {
-    return held != 0
+    return claims.held != 0
         || dispatcher.queue.size() > 0
-        || !requestedCommits.isEmpty()
+        || commits.hasRequests()
         || !commits.isEmpty();
   }
 
@@ -462,8 +392,8 @@ public final class SubscriptionMember
       return true;
     }
     quiescence.leave(in, nowMs);
-    wasIdle = false;
-    confirmedMs = nowMs;
+    heartbeats.onWakeUp();
+    subscription.onConfirmed(nowMs);
     waitingSinceMs = nowMs;
     return false;
   }
@@ -558,67 +488,19 @@ public final class SubscriptionMember
       In<Command, DurableMessage, Tick> in,
       long nowMs,
       Outbox<DurableMessage, Tick, MemberEvent> out) {
-    var request =
-        new SubscriptionChange.Request(
-            options.follows ? SubscriptionChange.Kind.FIND : SubscriptionChange.Kind.JOIN,
-            options.name,
-            options.subjects,
-            options.start,
-            "",
-            options.origins);
-    RequestEvent<Definition> result =
-        phase.isStopping() ? null : opening.step(request, in, nowMs, out);
     if (phase.isStopping()) {
       end(new MemberEvent.Stopped(), out);
-    } else if (result instanceof RequestEvent.Failed(Outcome outcome, String cause)) {
+      return;
+    }
+    RequestEvent<Definition> result = subscription.open(in, nowMs, out);
+    if (result instanceof RequestEvent.Failed(Outcome outcome, String cause)) {
       end(new MemberEvent.Failed(cause, outcome == Outcome.DENIED), out);
     } else if (result instanceof RequestEvent.Done(Definition opened)) {
-      confirmedMs = nowMs;
-      topicId = Objects.requireNonNull(view.manifest()).topicId();
-      adopt(opened, out);
+      failFor(subscription.onOpened(opened, nowMs), out);
       if (phase != MemberPhase.ENDED) {
-        long sinceChangeMs = view.clockMs(nowMs) - opened.options().subjectsChangedMs();
-        readyMs = nowMs + Math.clamp(Leases.DURATION_MS - sinceChangeMs, 0, Leases.DURATION_MS);
-        reportReady(nowMs, out);
-        heartbeat(opened, nowMs, out);
+        subscription.settle(leases.owned() == -1, nowMs, out);
+        heartbeat(nowMs, out);
       }
-    }
-  }
-
-  /**
-   * After a change of the subjects, another member can still skip their events until it renews its
-   * leases or loses them.
-   */
-  private void reportReady(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
-    if (readyMs != Long.MAX_VALUE && (nowMs >= readyMs || leases.owned() == -1)) {
-      readyMs = Long.MAX_VALUE;
-      out.emit(new MemberEvent.Ready());
-    }
-  }
-
-  private void adopt(Definition next, Outbox<DurableMessage, Tick, MemberEvent> out) {
-    definition = next;
-    String objection = next.options().origins().objectionTo(options.origins, options.name);
-    dispatcher.reset(next.start(), next.options().origins());
-    commits.reset();
-    leaving = leases.owned();
-    leases.release(leases.claimed() & ~leaving);
-    if (next.deleted()) {
-      end(new MemberEvent.Failed("the subscription " + options.name + " has been deleted"), out);
-    }
-    adoptSubjects(next, out);
-    if (objection != null) {
-      end(new MemberEvent.Failed(objection), out);
-    }
-  }
-
-  private void adoptSubjects(Definition next, Outbox<DurableMessage, Tick, MemberEvent> out) {
-    definition = next;
-    String objection = options.objectionTo(next.subjects());
-    if (objection == null) {
-      dispatcher.setFilter(options.filterOf(next.subjects()));
-    } else {
-      end(new MemberEvent.Failed(objection), out);
     }
   }
 
@@ -633,10 +515,10 @@ public final class SubscriptionMember
       case PagePart part -> reader.onPart(from, part, nowMs);
       case Grant grant when grant.client() == view.client && view.counts(from, grant.version()) ->
           onGrant(from, grant, nowMs, out);
-      case DurableMessage.Nudge nudge when view.keepers().contains(from) -> isNudged = true;
+      case DurableMessage.Nudge nudge when view.keepers().contains(from) -> heartbeats.onNudge();
       case Quiesced response when quiescence != null -> quiescence.onQuiesced(from, response);
       case Refused refused
-          when definition != null
+          when subscription.isOpen()
               && refused.client() == view.client
               && view.keepers().contains(from) ->
           onRefused(from, refused.refusal(), nowMs, out);
@@ -667,17 +549,13 @@ public final class SubscriptionMember
 
   private void onGrant(
       PeerId from, Grant grant, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
-    Long requestMs = sentMs.get(grant.request());
+    Long requestMs = heartbeats.sentMsOf(grant.request());
     Manifest manifest = view.manifest();
-    if (definition == null || manifest == null || requestMs == null) {
+    if (!subscription.isOpen() || manifest == null || requestMs == null) {
       return;
     }
-    if (options.follows && manifest.topicId() != topicId) {
-      // It would otherwise restore its subscription, which replaces a new one of the same name.
-      end(
-          new MemberEvent.Failed(
-              "the topic of the subscription " + options.name + " has been deleted"),
-          out);
+    if (subscription.isOrphanedBy(manifest)) {
+      failFor("the topic of the subscription " + options.name + " has been deleted", out);
       return;
     }
     if (grant.otherRole() != null) {
@@ -686,48 +564,38 @@ public final class SubscriptionMember
         share.standBy(nowMs);
       }
     }
-    Definition newer = grant.definition();
-    if (newer != null && newer.generation().replaces(definition.generation())) {
-      adopt(newer, out);
-    } else if (newer != null && newer.replaces(definition)) {
-      adoptSubjects(newer, out);
-    } else if (newer != null) {
-      // The keeper lacks the latest subjects, perhaps because its store was restored.
-      out.send(from, new Define(view.client, lastRequest, definition));
+    Definition offered = grant.definition();
+    if (offered != null) {
+      failFor(subscription.onOffered(from, offered, heartbeats.lastRequest(), out), out);
     }
     Progress progress = grant.progress();
-    boolean isCurrent = progress.generation().equals(definition.generation());
+    boolean isCurrent = progress.generation().equals(subscription.definition().generation());
     FailureState failures =
         isCurrent && progress.failures() != null ? progress.failures() : FailureState.EMPTY;
     votes.onGrant(from, grant, isCurrent, nowMs);
     if (joining != null) {
       joining.onGrant(requestMs, nowMs);
     }
-    if (votes.answered() >= awaitedRequest) {
-      awaitedRequest = Long.MAX_VALUE;
-      dispatcher.onCommitted();
-    }
+    commits.onAnswered(votes.answered());
     reader.onHorizon(from, grant.horizonMs());
     if (isCurrent) {
-      confirmedMs = nowMs;
+      subscription.onConfirmed(nowMs);
       view.onServed(from, grant.version(), nowMs);
-      usedMs = Math.max(usedMs, progress.usedMs());
+      subscription.onUsed(progress.usedMs());
       dispatcher.position.merge(progress.offsets());
       failures.buckets().forEach(dispatcher.attempts::merge);
-    } else if (nowMs - confirmedMs > KeeperView.RESPONSE_MS) {
-      // No keeper reports this generation of the subscription, so their stores have lost its
-      // definition. They grant no lease until it is sent again.
-      out.send(from, new Define(view.client, lastRequest, definition));
+    } else {
+      subscription.onUnconfirmed(from, heartbeats.lastRequest(), nowMs, out);
     }
     long gained =
-        leases.onGrant(from, grant.leases(), grant.request(), requestMs, lastRequest + 1, nowMs);
-    if (leases.owned() != 0 && isCurrent && usedMs < expiredMs()) {
-      end(
-          new MemberEvent.Failed(
-              "the subscription "
-                  + options.name
-                  + " has not read for so long that the keepers no longer know what it has"
-                  + " missed; reset it"),
+        leases.onGrant(
+            from, grant.leases(), grant.request(), requestMs, heartbeats.nextRequest(), nowMs);
+    if (leases.owned() != 0 && isCurrent && subscription.isUnusedSince(expiredMs())) {
+      failFor(
+          "the subscription "
+              + options.name
+              + " has not read for so long that the keepers no longer know what it has"
+              + " missed; reset it",
           out);
     } else if (gained != 0) {
       dispatcher.activate(gained, leases, !heartbeats.isMinimal);
@@ -735,18 +603,12 @@ public final class SubscriptionMember
     }
     failures.skips().forEach(event -> dispatcher.attempts.skip(event, dispatcher.queue, nowMs));
     long committed = votes.committed();
-    commits.onCommitted(committed);
-    Map<Long, Long> fulfilled = requestedCommits.headMap(committed, true);
-    fulfilled.values().forEach(token -> out.emit(new MemberEvent.Committed(token)));
-    fulfilled.clear();
+    commits.onCommitted(committed, out);
     dispatcher.retries.onOffered(votes.retries(nowMs), commits::isUncommitted);
     if (commits.isPositionStored() && committed >= finalRequest) {
       end(new MemberEvent.Stopped(), out);
     }
-    String commitProblem = grant.request() >= finalRequest ? votes.commitProblem() : null;
-    if (commitProblem != null) {
-      end(new MemberEvent.Failed(commitProblem), out);
-    }
+    failFor(grant.request() >= finalRequest ? votes.commitProblem() : null, out);
     updateShare(nowMs);
   }
 
@@ -762,58 +624,33 @@ public final class SubscriptionMember
     share.update(isAvailable(nowMs), nowMs);
   }
 
-  private void work(
-      Definition current,
-      boolean isTick,
-      long nowMs,
-      Outbox<DurableMessage, Tick, MemberEvent> out) {
+  private void work(boolean isTick, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
     dispatcher.deactivate(leases.expire(nowMs));
-    reportReady(nowMs, out);
+    subscription.settle(leases.owned() == -1, nowMs, out);
     if (phase == MemberPhase.CATCHING_UP
         && dispatcher.isIdleInAllBuckets()
         && reader.isCaughtUp()) {
       phase = MemberPhase.CAUGHT_UP;
     }
-    // A stuck member keeps the buckets of its calls, and stores the dead letters that end them.
-    long needed =
-        share.isGivenUp(nowMs)
-            ? dispatcher.window.active() & (dispatcher.queue.busy() | dispatcher.queue.givenUp())
-            : share.buckets() & claimable;
-    boolean isSerial = options.policy().isSerial();
-    // A successor with the other buckets would overtake the unfinished event.
-    long wanted =
-        phase.isStopping()
-            ? 0
-            : isSerial && needed != 0 && share.isGivenUp(nowMs) ? leases.owned() : needed;
-    long claimedBefore = leases.claimed();
-    leaving = (leaving | ~wanted) & leases.owned();
-    dispatcher.deactivate(leaving);
-    long done = releasable(nowMs);
-    long unowned = leases.claimed() & ~leases.owned() & ~wanted;
-    leases.release(((isSerial || nowMs < holdsAllUntilMs) && done != leaving ? 0 : done) | unowned);
-    leaving &= leases.owned();
-    boolean released = leases.claimed() != claimedBefore;
-    long missing = wanted & ~leases.claimed() & ~dispatcher.draining() & ~held;
-    // A bucket is not claimed in the step that releases it, so that the keepers see the release.
-    leases.claim(released ? 0 : missing, lastRequest + 1, nowMs);
+    boolean hasNewClaims = claims.update(phase.isStopping(), heartbeats.nextRequest(), nowMs);
     boolean isFinal =
         phase.isStopping()
             && leases.claimed() == 0
             && dispatcher.draining() == 0
             && finalRequest == Long.MAX_VALUE;
     boolean needsCommit = dispatcher.takeNeedsCommit();
-    boolean isRequested = requestedCommits.containsKey(lastRequest + 1);
-    if ((isTick && isHeartbeatDue(nowMs))
-        || isNudged
-        || isRequested
-        || released
-        || missing != 0
+    if ((isTick && heartbeats.isDue(() -> isIdle(nowMs), nowMs))
+        || heartbeats.isNudged()
+        || commits.isRequested(heartbeats.nextRequest())
+        || hasNewClaims
         || isFinal
         || needsCommit) {
-      heartbeat(current, nowMs, out);
+      heartbeat(nowMs, out);
     }
-    awaitedRequest = needsCommit ? lastRequest : awaitedRequest;
-    finalRequest = isFinal ? lastRequest : finalRequest;
+    if (needsCommit) {
+      commits.await(heartbeats.lastRequest());
+    }
+    finalRequest = isFinal ? heartbeats.lastRequest() : finalRequest;
     if (quiescence != null
         && quiescence.isAgreed(share.members(), nowMs)
         && isIdle(nowMs)
@@ -827,61 +664,40 @@ public final class SubscriptionMember
 
   private boolean awaitsNothing() {
     return phase == MemberPhase.RUNNING
-        && readyMs == Long.MAX_VALUE
-        && leaving == 0
-        && requestedCommits.isEmpty()
-        && awaitedRequest == Long.MAX_VALUE
+        && subscription.isReady()
+        && claims.leaving() == 0
+        && !commits.isAwaited()
         && dispatcher.needsNoTicks();
-  }
-
-  private boolean isHeartbeatDue(long nowMs) {
-    Long lastMs = sentMs.get(lastRequest);
-    boolean isCongested = votes.answered() < lastRequest - 1 && view.nearest(nowMs) != null;
-    return lastMs == null
-        || nowMs - lastMs >= (isCongested ? CONGESTED_PAUSE_MS : HEARTBEAT_PAUSE_MS)
-        || (votes.answered() >= lastRequest && !(wasIdle && isIdle(nowMs)));
   }
 
   /** Returns whether a heartbeat would only renew the leases. */
   private boolean isIdle(long nowMs) {
     return isAvailable(nowMs)
-        && leases.claimed() == (share.buckets() & claimable)
-        && leases.owned() == leases.claimed()
+        && claims.isSettled()
         && dispatcher.queue.size() == 0
         && !dispatcher.retries.hasOffers()
         && commits.isEmpty();
   }
 
-  /**
-   * Returns the buckets whose leases end now. They wait a while if one heartbeat cannot carry the
-   * whole position.
-   */
-  private long releasable(long nowMs) {
-    long drained = leaving & ~dispatcher.draining() & ~held;
-    if (drained == 0) {
-      releaseMs = nowMs + MAX_RELEASE_DELAY_MS;
-      return 0;
-    }
-    return commits.fitsOneHeartbeat() || nowMs >= releaseMs ? drained : 0;
-  }
-
-  private void heartbeat(
-      Definition current, long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
-    wasIdle = isIdle(nowMs);
-    isNudged = false;
-    sentMs.put(++lastRequest, nowMs);
-    sentMs.values().removeIf(earlierMs -> nowMs - earlierMs > Leases.DURATION_MS);
-    Progress full = commits.send(current, lastRequest);
+  private void heartbeat(long nowMs, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    boolean isIdle = isIdle(nowMs);
     boolean isReading =
         phase == MemberPhase.CAUGHT_UP || (leases.owned() != 0 && reader.takeHasRead());
     var status =
         new HeartbeatSender.Status(
-            isAvailable(nowMs), isReading, share.isStuck && !phase.isStopping());
-    heartbeats.send(lastRequest, current, full, status, nowMs, out);
-    if (quiescence != null && wasIdle && awaitsNothing()) {
-      quiescence.onIdleHeartbeat(options.name, lastRequest, nowMs, out);
+            isIdle, isAvailable(nowMs), isReading, share.isStuck && !phase.isStopping());
+    heartbeats.send(subscription.definition(), status, nowMs, out);
+    if (quiescence != null && isIdle && awaitsNothing()) {
+      quiescence.onIdleHeartbeat(options.name, heartbeats.lastRequest(), nowMs, out);
     } else if (quiescence != null) {
       quiescence.onBusyHeartbeat();
+    }
+  }
+
+  /** Ends the member, unless the cause is null. */
+  private void failFor(@Nullable String cause, Outbox<DurableMessage, Tick, MemberEvent> out) {
+    if (cause != null) {
+      end(new MemberEvent.Failed(cause), out);
     }
   }
 

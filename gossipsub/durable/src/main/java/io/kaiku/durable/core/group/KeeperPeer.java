@@ -5,7 +5,6 @@ import io.kaiku.durable.core.keeper.KeeperHost;
 import io.kaiku.durable.core.keeper.KeeperTimer;
 import io.kaiku.durable.core.keeper.TaggedEvent;
 import io.kaiku.durable.core.order.LogCommand;
-import io.kaiku.durable.core.order.LogEntry;
 import io.kaiku.durable.core.order.Sequencer;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Ack;
@@ -23,14 +22,12 @@ import io.kaiku.durable.core.rpc.DurableMessage.Supply;
 import io.kaiku.durable.core.rpc.Envelope;
 import io.kaiku.durable.core.rpc.GroupStatus;
 import io.kaiku.durable.core.rpc.KeeperStatus;
-import io.kaiku.durable.core.rpc.Leadership;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Pulse;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.sites.SiteExchange;
 import io.kaiku.durable.core.store.EventStore;
 import io.kaiku.durable.core.store.StoreException;
-import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
 import io.kaiku.kernel.machine.In;
 import io.kaiku.kernel.machine.Machine;
@@ -38,28 +35,19 @@ import io.kaiku.kernel.machine.Out;
 import io.kaiku.kernel.machine.Outbox;
 import io.kaiku.kernel.machine.PeerLink;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * All that a peer does as a keeper: its topics, its catalogue, and its role in a group.
  *
- * <p>It works in <em>rounds</em>. A lone keeper applies the commands that have arrived as one
- * entry, syncs its store and acknowledges. A member applies what its log has committed,
- * acknowledges, and proposes what has arrived. It calls its store directly, so it must run on a
- * thread that may block.
+ * <p>It passes each input to the part that it is for, and commits what results in {@link Rounds}.
+ * It calls its store directly, so it must run on a thread that may block.
  */
 public final class KeeperPeer
     implements Machine<KeeperPeer.Command, Envelope, KeeperTimer, TaggedEvent> {
-  /**
-   * The most bytes of entries that one round applies, so that a long replay does not hold up
-   * readers and leases.
-   */
-  private static final int ROUND_BYTES = 4 << 20;
 
   private static final long UPKEEP_MS = 1_000;
 
@@ -84,7 +72,7 @@ public final class KeeperPeer
   private final ConfiguredTopics settings;
   private final SiteExchange exchange;
   private final TableUpkeep tables;
-  private long roundDueMs = Long.MAX_VALUE;
+  private final Rounds rounds;
   private long upkeepDueMs = Long.MIN_VALUE;
   private String trouble = "";
   private long troubleSinceMs;
@@ -133,6 +121,9 @@ public final class KeeperPeer
               exchange.onRecord(record);
               tables.onRecord(record);
             });
+    rounds =
+        new Rounds(
+            context, proposer, barriers, reads, admission, applier, pulses, exchange, tables);
     settings.check();
     StoredMembership membership = context.membership;
     if (!membership.divergence.isEmpty()) {
@@ -156,7 +147,7 @@ public final class KeeperPeer
     if (context.system.exists() || !proposer.isIdle()) {
       proposer.add(new LogCommand.Checkpoint());
     }
-    round();
+    rounds.run();
     // The checkpoint has recorded that the streams are closed.
     context.membership.isReplaced &= context.checkpoints.synced().index() == 0;
   }
@@ -199,7 +190,7 @@ public final class KeeperPeer
 
   private void dispatch(In<Command, Envelope, KeeperTimer> in) {
     switch (in) {
-      case In.Do(Command command) when command == Command.WAKE -> round();
+      case In.Do(Command command) when command == Command.WAKE -> rounds.run();
       case In.Do(Command command) when command == Command.RESIGN -> reconfiguration.resign();
       case In.Do(Command start) -> {
         if (context.role() instanceof KeeperRole.Lone lone) {
@@ -210,8 +201,7 @@ public final class KeeperPeer
       }
       case In.Fired(KeeperTimer timer) when timer.topic().equals(Envelope.GROUP) -> {
         if (timer.kind() == KeeperTimer.Kind.SYNC) {
-          roundDueMs = Long.MAX_VALUE;
-          round();
+          rounds.onTimer();
         } else {
           tick();
         }
@@ -286,7 +276,7 @@ public final class KeeperPeer
         return;
       }
     }
-    scheduleRound(0);
+    rounds.schedule(0);
   }
 
   /** Returns whether no read needs a round. */
@@ -318,13 +308,6 @@ public final class KeeperPeer
     }
   }
 
-  private void scheduleRound(long delayMs) {
-    if (context.nowMs + delayMs < roundDueMs) {
-      roundDueMs = context.nowMs + delayMs;
-      context.out.after(delayMs, new KeeperTimer(Envelope.GROUP, KeeperTimer.Kind.SYNC));
-    }
-  }
-
   private void tick() {
     context.out.after(KeeperHost.TICK_MS, new KeeperTimer(Envelope.GROUP, KeeperTimer.Kind.TICK));
     context.pace.tick(context.nowMs);
@@ -344,7 +327,7 @@ public final class KeeperPeer
     conversion.tick();
     exchange.tick();
     tables.tick();
-    scheduleRound(0);
+    rounds.schedule(0);
     if (context.nowMs >= upkeepDueMs) {
       upkeepDueMs = context.nowMs + UPKEEP_MS;
       upkeep();
@@ -398,138 +381,6 @@ public final class KeeperPeer
     return context.system.exists()
         || context.host.sealedTopics().isEmpty()
         || !context.host.sealedTopics().containsAll(context.config.configured().keySet());
-  }
-
-  private void round() {
-    if (context.role() instanceof KeeperRole.Member member) {
-      applyCommitted(member);
-    }
-    if (context.isStopped()) {
-      return;
-    }
-    if (context.leading() != null && context.checkpoints.isDue(proposer.ageMs())) {
-      barriers.proposeOnce(LogCommand.Checkpoint.class, new LogCommand.Checkpoint());
-    }
-    exchange.propose();
-    tables.propose();
-    reads.advance(applier.hasPassedRecords());
-    if (reads.isConfirmed()) {
-      scheduleRound(1); // The log records that it has delivered an entry only after its wake-up.
-    }
-    PeerId leader = context.remoteLeader();
-    if (barriers.request() && leader != null) {
-      pulses.send(leader);
-    }
-    if (context.isLone()) {
-      commitAlone(Objects.requireNonNull(context.sequencer()));
-    } else if (context.role() instanceof KeeperRole.Member member
-        && member.leader != null
-        && context.leads()) {
-      if (context.sequencer() == null && context.membership.isFounding && proposer.isIdle()) {
-        Founding.proposeTables(context, proposer);
-      }
-      admission.withdrawUnstorable();
-      long pauseMs = proposer.propose(member.log, member.leader.term());
-      if (pauseMs > 0) {
-        scheduleRound(pauseMs);
-      }
-    }
-    if (!context.isStopped() && applier.hasPassedRecords()) {
-      admission.acknowledge();
-      long delayMs = exchange.send();
-      delayMs = tables.isDue() ? 0 : delayMs;
-      if (delayMs >= 0) {
-        scheduleRound(delayMs);
-      }
-      context.checkpoints.advance();
-    }
-  }
-
-  private void commitAlone(Sequencer sequencer) {
-    LogEntry entry = proposer.takeAll();
-    if (entry != null) {
-      applier.apply(sequencer, sequencer.mark().index() + 1, entry);
-      context.topics.syncWritten();
-      passBarriers(entry);
-    }
-  }
-
-  private void applyCommitted(KeeperRole.Member member) {
-    member.log.keepAlive();
-    int bytes = 0;
-    try {
-      for (GroupLog.Event event;
-          bytes < ROUND_BYTES && applier.canApply() && (event = member.log.poll()) != null; ) {
-        onLogEvent(member, event);
-        bytes += event instanceof GroupLog.Committed committed ? committed.entry().size() : 0;
-      }
-    } catch (MalformedException e) {
-      context.stop("it cannot apply its group's log: " + e.getMessage());
-    }
-    if (bytes >= ROUND_BYTES) {
-      scheduleRound(0);
-    }
-  }
-
-  private void onLogEvent(KeeperRole.Member member, GroupLog.Event event)
-      throws MalformedException {
-    switch (event) {
-      case GroupLog.Committed committed -> {
-        boolean hadTables = context.sequencer() != null;
-        LogEntry entry = applier.onCommitted(committed);
-        if (entry != null) {
-          proposer.onCommitted(entry);
-          passBarriers(entry);
-        }
-        if (!hadTables && context.sequencer() != null) {
-          proposer.onLeaderChanged();
-        }
-      }
-      case GroupLog.Snapshot snapshot -> applier.onSnapshot(snapshot);
-      case GroupLog.Voters changed -> member.onVoters(changed);
-      case GroupLog.Dropped() -> proposer.dropAll();
-      case GroupLog.Leader change ->
-          onLeader(
-              member, change.peer() == null ? null : new Leadership(change.peer(), change.term()));
-    }
-  }
-
-  private void onLeader(KeeperRole.Member member, @Nullable Leadership leader) {
-    if (!Objects.equals(leader, member.leader)) {
-      member.leader = leader;
-      proposer.onLeaderChanged();
-      if (leader != null) {
-        context.emit(
-            Envelope.GROUP,
-            new KeeperEvent.Notice(
-                (context.leads() ? "it" : leader.peer())
-                    + " leads the keeper group in term "
-                    + leader.term()));
-        barriers.await(leader, this::checkMark);
-      }
-    }
-  }
-
-  /**
-   * Stops this member if the log has lost entries. After a barrier, an intact log has delivered
-   * every entry that this member has ever applied.
-   */
-  private void checkMark() {
-    Sequencer sequencer = context.sequencer();
-    if (sequencer != null && !sequencer.hasApplied(context.membership.mark)) {
-      context.onLogRolledBack();
-    }
-  }
-
-  private void passBarriers(LogEntry entry) {
-    for (LogCommand command : entry.commands()) {
-      if (command instanceof LogCommand.Barrier(long token) && applier.hasPassedRecords()) {
-        barriers.onApplied(token);
-      }
-    }
-    if (barriers.hasUnrequested()) {
-      scheduleRound(0);
-    }
   }
 
   /** Sets what runs between the parts of a long step, such as a sync of thousands of topics. */
