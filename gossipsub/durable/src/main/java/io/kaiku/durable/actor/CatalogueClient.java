@@ -157,14 +157,7 @@ public final class CatalogueClient {
   }
 
   private static TopicSpec withQuota(String name, TopicSpec spec) {
-    return new TopicSpec(
-        ManifestSettings.withDefaultQuota(name, spec.retention()),
-        spec.access(),
-        spec.copies(),
-        spec.dataCentres(),
-        spec.deduplicationMs(),
-        spec.settingsVersion(),
-        spec.options());
+    return spec.with(ManifestSettings.withDefaultQuota(name, spec.retention()));
   }
 
   private <R> CompletableFuture<R> run(

@@ -62,10 +62,9 @@ final class KeeperMetrics {
   private record Backlog(long lag, long oldestMs, int consumers, int blocked, boolean stalled) {
     /** Returns the worse lag, age and state of two subscriptions, and the counts of both. */
     Backlog merge(Backlog other) {
-      boolean isOlder = other.oldestMs == 0 || (oldestMs != 0 && oldestMs < other.oldestMs);
       return new Backlog(
           Math.max(lag, other.lag),
-          isOlder ? oldestMs : other.oldestMs,
+          StatusSum.oldestOf(oldestMs, other.oldestMs),
           consumers + other.consumers,
           blocked + other.blocked,
           stalled || other.stalled);

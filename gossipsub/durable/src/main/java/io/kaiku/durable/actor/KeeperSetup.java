@@ -169,10 +169,16 @@ final class KeeperSetup {
   }
 
   private KeeperConfig topicConfig(String topic, Manifest manifest) {
-    return settings
-        .of(topic)
-        .configOf(topic, self, manifest, verifier::verify)
-        .withDeclared(lists.declaredFor(topic));
+    ManifestSettings own = settings.of(topic);
+    return new KeeperConfig(
+        topic,
+        self,
+        manifest,
+        own.leaseDelayMs(),
+        verifier::verify,
+        nowMs -> System.currentTimeMillis(),
+        own.maxDeadLetters(),
+        lists.declaredFor(topic));
   }
 
   boolean canJoinGroup() {

@@ -3,8 +3,6 @@ package io.kaiku.durable.actor;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
-import io.kaiku.durable.core.keeper.DeclaredAccess;
-import io.kaiku.durable.core.keeper.KeeperConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.DurableMessage.Leases;
 import io.kaiku.durable.core.rpc.Mailbox;
@@ -12,7 +10,6 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import io.kaiku.gossipsub.core.TopicAccess;
 import io.kaiku.gossipsub.core.rpc.Batch;
-import io.kaiku.gossipsub.core.rpc.GossipMessage;
 import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
@@ -24,7 +21,6 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -114,20 +110,6 @@ record ManifestSettings(
           path + ".data-centres must be 1 to those of the keepers, " + places);
     }
     return settings;
-  }
-
-  /** Returns the configuration of a keeper with a given manifest. */
-  KeeperConfig configOf(
-      String topic, PeerId self, Manifest manifest, Predicate<GossipMessage> isSigned) {
-    return new KeeperConfig(
-        topic,
-        self,
-        manifest,
-        leaseDelayMs,
-        isSigned,
-        nowMs -> System.currentTimeMillis(),
-        maxDeadLetters,
-        DeclaredAccess.NONE);
   }
 
   /** Returns the rules of a topic. */

@@ -20,11 +20,7 @@ record SettingsAccess(Manifest.Access defaults, Manifest.Access named) {
   static final SettingsAccess NONE = new SettingsAccess(Manifest.Access.OPEN, Manifest.Access.OPEN);
 
   SettingsAccess forDeadLetters() {
-    return new SettingsAccess(forDeadLetters(defaults), forDeadLetters(named));
-  }
-
-  static Manifest.Access forDeadLetters(Manifest.Access lists) {
-    return new Manifest.Access(lists.readers(), lists.readers(), lists.managers());
+    return new SettingsAccess(defaults.forDeadLetters(), named.forDeadLetters());
   }
 
   Manifest.Access restrict(Manifest.Access own) {

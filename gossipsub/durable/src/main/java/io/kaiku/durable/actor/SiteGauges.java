@@ -27,10 +27,9 @@ final class SiteGauges {
   private record Lag(long events, long oldestMs, boolean hasProblem) {
     /** Combines the topics that share their series. */
     Lag merge(Lag other) {
-      boolean isOlder = other.oldestMs == 0 || (oldestMs != 0 && oldestMs < other.oldestMs);
       return new Lag(
           events + other.events,
-          isOlder ? oldestMs : other.oldestMs,
+          StatusSum.oldestOf(oldestMs, other.oldestMs),
           hasProblem || other.hasProblem);
     }
   }

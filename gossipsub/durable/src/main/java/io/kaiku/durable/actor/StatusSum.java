@@ -33,10 +33,7 @@ final class StatusSum {
         .setBehind(sum.getBehind() + report.getBehind())
         .setUnavailable(sum.getUnavailable() + report.getUnavailable())
         .setUnderReplicated(sum.getUnderReplicated() + report.getUnderReplicated());
-    long oldestMs = report.getOldestMs();
-    if (sum.getOldestMs() == 0 || (oldestMs != 0 && oldestMs < sum.getOldestMs())) {
-      sum.setOldestMs(oldestMs);
-    }
+    sum.setOldestMs(oldestOf(sum.getOldestMs(), report.getOldestMs()));
     if (Math.abs(report.getHealth().getClockLeadMs()) > Math.abs(clockLeadMs)) {
       clockLeadMs = report.getHealth().getClockLeadMs();
     }
@@ -58,5 +55,10 @@ final class StatusSum {
     List<Wire.Usage> highest = ValueEncoder.usage(List.copyOf(usage.values()));
     sum.setHealth(health.setClockLeadMs(clockLeadMs).clearUsage().addAllUsage(highest));
     return new KeeperStatus(0, refusal, sum.build());
+  }
+
+  /** Returns the earlier of two times, of which 0 stands for none. */
+  static long oldestOf(long oneMs, long otherMs) {
+    return oneMs == 0 || (otherMs != 0 && otherMs < oneMs) ? otherMs : oneMs;
   }
 }

@@ -136,7 +136,7 @@ public final class TopicLists {
 
   private void enforce(String topic, Manifest.Access access) {
     keptOf(topic).lists = access;
-    keptOf(DeadLetterRecord.topicFor(topic)).lists = SettingsAccess.forDeadLetters(access);
+    keptOf(DeadLetterRecord.topicFor(topic)).lists = access.forDeadLetters();
   }
 
   /** Returns the lists in {@code kaiku.streams.topics}, which are part of a keeper's manifest. */

@@ -170,10 +170,14 @@ final class KeeperVotes {
     return nowMs - vote.receivedMs <= KeeperView.RESPONSE_MS;
   }
 
+  /** It uses no stream, because each step of a member calls it several times. */
   private List<PeerId> voters(Predicate<Vote> condition) {
-    return votes.entrySet().stream()
-        .filter(entry -> condition.test(entry.getValue()))
-        .map(Map.Entry::getKey)
-        .toList();
+    List<PeerId> voters = new ArrayList<>(votes.size());
+    for (var entry : votes.entrySet()) {
+      if (condition.test(entry.getValue())) {
+        voters.add(entry.getKey());
+      }
+    }
+    return voters;
   }
 }

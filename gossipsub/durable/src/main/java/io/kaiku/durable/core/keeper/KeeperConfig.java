@@ -37,10 +37,4 @@ public record KeeperConfig(
     return new KeeperConfig(
         topic, self, manifest, delayMs, isSigned, clock, maxDeadLetters, declared);
   }
-
-  /** Returns a copy that also enforces the lists that are set in code. */
-  public KeeperConfig withDeclared(DeclaredAccess lists) {
-    return new KeeperConfig(
-        topic, self, manifest, leaseDelayMs, isSigned, clock, maxDeadLetters, lists);
-  }
 }

@@ -334,7 +334,9 @@ public final class OrderedTopics {
 
   /** Returns the size of all records that wait for space. */
   public long unwrittenBytes() {
-    return full.stream().mapToLong(topic -> recordsOf(topic).unwrittenBytes()).sum();
+    return full.isEmpty()
+        ? 0
+        : full.stream().mapToLong(topic -> recordsOf(topic).unwrittenBytes()).sum();
   }
 
   /** Makes the new records durable and readable. */

@@ -136,7 +136,7 @@ final class RowServer {
 
   /** Responds to a request, which in a group has waited for a barrier. */
   DurableMessage respondTo(DurableMessage.GetRow request) {
-    if (context.manifest.table() == null || context.order.isSealed()) {
+    if (context.manifest.table() == null) {
       return refuse(request, Refusal.NO_TABLE);
     }
     TopicTables tables = tables();

@@ -167,8 +167,6 @@ public final class Intervention extends RequestLoop<Intervention.Request, List<I
             ? FailureState.MAX_RETRIES
                 + " dead letters already wait for their retry; repeat the request when a consumer"
                 + " has handled them"
-            : "no majority of the keepers has confirmed it, which all of them must be upgraded for:"
-                + " "
-                + Diagnosis.explain(view, nowMs));
+            : "no majority of the keepers has confirmed it: " + Diagnosis.explain(view, nowMs));
   }
 }

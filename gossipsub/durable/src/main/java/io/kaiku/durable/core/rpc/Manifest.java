@@ -160,6 +160,11 @@ public record Manifest(
           managers != null ? managers : fallback.managers);
     }
 
+    /** Returns the lists of the topic's dead letters, which its readers publish. */
+    public Access forDeadLetters() {
+      return new Access(readers, readers, managers);
+    }
+
     /** Translates the lists. The readers stand in for a missing list of managers. */
     public LocalPolicy toPolicy() {
       return LocalPolicy.OPEN
@@ -222,7 +227,7 @@ public record Manifest(
     return site.isReplicated() ? site.name() : TopicSite.of(keepers);
   }
 
-  /** Returns the manifest of the topic's dead letters, which its readers publish. */
+  /** Returns the manifest of the topic's dead letters. */
   public Manifest forDeadLetters() {
     return new Manifest(
         version,
@@ -233,7 +238,7 @@ public record Manifest(
         retention.table == null
             ? retention
             : retention.withTable(null).withAge(Retention.AUTO_AGE_MS),
-        new Access(access.readers, access.readers, access.managers),
+        access.forDeadLetters(),
         topicId,
         site.with(TopicSite.State.ACTIVE));
   }
@@ -255,7 +260,11 @@ public record Manifest(
 
   /** Returns whether a majority of the keepers is among some peers. */
   public boolean isMajority(Collection<PeerId> peers) {
-    return keepers.keySet().stream().filter(peers::contains).count() >= majority();
+    int count = 0;
+    for (PeerId keeper : keepers.keySet()) {
+      count += peers.contains(keeper) ? 1 : 0;
+    }
+    return count >= majority();
   }
 
   /**

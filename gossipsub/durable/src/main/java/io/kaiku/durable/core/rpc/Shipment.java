@@ -36,11 +36,7 @@ public record Shipment(List<Bytes> batches, List<Need> needs, List<Integer> orde
    * @param goneMs 0 if the sender holds the events. Otherwise it lacks those that follow the
    *     previous need of their origin, and they were published before this time.
    */
-  public record Need(int before, OriginEnd end, long goneMs) {
-    public boolean isGone() {
-      return goneMs > 0;
-    }
-  }
+  public record Need(int before, OriginEnd end, long goneMs) {}
 
   /**
    * The state of the site that sends shipments.
