@@ -23,16 +23,16 @@ class BlockedBucketsSimTest {
 
   @Test
   void everyEventOfOneHistoryIsHandledOnceAndInOrder() {
-    check(1);
+    check(1, 12);
   }
 
   @Test
   @Tag("long")
   void everyEventIsHandledOnceAndInOrder() {
-    SeedRunner.each(Integer.getInteger("kaiku.sim.seeds", 20), BlockedBucketsSimTest::check);
+    SeedRunner.each(Integer.getInteger("kaiku.sim.seeds", 20), seed -> check(seed, 30));
   }
 
-  private static void check(long seed) {
+  private static void check(long seed, int rounds) {
     var world = new DurableWorld(seed, 1);
     RandomGenerator random = world.random;
     Map<Event, String> keys = new HashMap<>();
@@ -55,7 +55,7 @@ class BlockedBucketsSimTest {
           });
     }
     boolean crashes = random.nextInt(3) == 0;
-    for (int round = 0; round < 30; round++) {
+    for (int round = 0; round < rounds; round++) {
       SimPublisher publisher = world.publishers.get(random.nextInt(2));
       publisher.paddingBytes = random.nextInt(3) == 0 ? 100_000 : 0;
       for (int i = publisher.paddingBytes == 0 ? 800 : 30; i > 0; i--) {

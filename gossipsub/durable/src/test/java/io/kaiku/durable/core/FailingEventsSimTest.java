@@ -116,10 +116,20 @@ class FailingEventsSimTest {
   }
 
   @Test
+  void hundredsOfBlockedKeysBeyondTheReadWindowDelayNoOtherKey() {
+    blockBeyondTheReadWindow(400);
+  }
+
+  @Test
+  @Tag("long")
   void thousandsOfBlockedKeysBeyondTheReadWindowDelayNoOtherKey() {
-    SimMember member = addMember(PATIENT, event -> event.number() <= 4_000);
-    publisher.paddingBytes = 3_000;
-    publish(4_000, i -> "bad" + i);
+    blockBeyondTheReadWindow(4_000);
+  }
+
+  private void blockBeyondTheReadWindow(int keys) {
+    SimMember member = addMember(PATIENT, event -> event.number() <= keys);
+    publisher.paddingBytes = 12_000_000 / keys;
+    publish(keys, i -> "bad" + i);
     publisher.paddingBytes = 0;
     publish(200, i -> "k" + i);
 
@@ -132,7 +142,19 @@ class FailingEventsSimTest {
   /** The outages end at different phases of the back-off. */
   @ParameterizedTest
   @CsvSource({"0, false", "40000, false", "10000, true"})
+  @Tag("long")
   void everythingIsHandledInOrderWithinAMinuteAfterAnOutageOfAnHour(int extraMs, boolean hangs) {
+    recoverFromOutage(60, extraMs, hangs);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, false", "10000, true"})
+  void everythingIsHandledInOrderWithinAMinuteAfterAnOutageOfFiveMinutes(
+      int extraMs, boolean hangs) {
+    recoverFromOutage(5, extraMs, hangs);
+  }
+
+  private static void recoverFromOutage(int minutes, int extraMs, boolean hangs) {
     var lone = new DurableWorld(1, 1);
     SimPublisher source = lone.addPublisher();
     SimMember member =
@@ -143,7 +165,7 @@ class FailingEventsSimTest {
               it.minHandlerMs = hangs ? 30_000 : 0;
               it.maxHandlerMs = it.minHandlerMs + 10;
             });
-    for (int minute = 0; minute < 60; minute++) {
+    for (int minute = 0; minute < minutes; minute++) {
       IntStream.range(0, 20).forEach(key -> source.publish("k" + key, ""));
       lone.run(60_000);
     }
@@ -152,7 +174,7 @@ class FailingEventsSimTest {
     member.minHandlerMs = 0;
     member.maxHandlerMs = 50;
 
-    assertThat(lone.runUntil("all are handled", () -> member.handled.size() == 1_200))
+    assertThat(lone.runUntil("all are handled", () -> member.handled.size() == 20 * minutes))
         .isLessThan(60_000);
     assertThat(lone.settle()).matches(Verdict::isExactlyOnce);
     assertThat(member.deadLetters).isEmpty();
@@ -160,9 +182,19 @@ class FailingEventsSimTest {
 
   @Test
   void anEventThatKeepsCrashingItsConsumerHoldsBackOnlyItsKeyUntilTheHandlerIsFixed() {
-    publish(600, i -> "k" + i % 100);
+    crashUntilFixed(20);
+  }
+
+  @Test
+  @Tag("long")
+  void anEventThatKeepsCrashingItsConsumerHoldsBackOneOfManyKeys() {
+    crashUntilFixed(100);
+  }
+
+  private void crashUntilFixed(int keys) {
+    publish(6 * keys, i -> "k" + i % keys);
     SimMember member = addMember(PATIENT, event -> false);
-    member.crashesAt = event -> event.number() == 301;
+    member.crashesAt = event -> event.number() == 3L * keys + 1;
     for (int crashes = 0; crashes < 6; crashes++) {
       world.runUntil("it crashes", () -> !member.isAlive());
       member.start();
@@ -221,11 +253,25 @@ class FailingEventsSimTest {
   @CsvSource({"1, 1, 1, 4", "16, 1, 5, 5", "4, 100, 2, 4"})
   void anEventThatCrashesItsConsumerIsTheOnlyDeadLetter(
       int concurrency, int batch, int attempts, int expectedCrashes) {
-    publish(601, i -> "k" + i % 100);
-    SimMember member =
-        addMember(new QueuePolicy(concurrency, batch, 0, attempts, 100, 0), event -> false);
+    findCrashingEvent(
+        20, new QueuePolicy(concurrency, batch, 0, attempts, 100, 0), expectedCrashes);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 1, 1, 4", "16, 1, 5, 5", "4, 100, 2, 4"})
+  @Tag("long")
+  void anEventThatCrashesItsConsumerIsFoundAmongManyKeys(
+      int concurrency, int batch, int attempts, int expectedCrashes) {
+    findCrashingEvent(
+        100, new QueuePolicy(concurrency, batch, 0, attempts, 100, 0), expectedCrashes);
+  }
+
+  private void findCrashingEvent(int keys, QueuePolicy policy, int expectedCrashes) {
+    long culprit = 3L * keys + 1;
+    publish(6 * keys + 1, i -> "k" + i % keys);
+    SimMember member = addMember(policy, event -> false);
     member.maxHandlerMs = 1;
-    member.crashesAt = event -> event.number() == 301;
+    member.crashesAt = event -> event.number() == culprit;
 
     for (int crashes = 0; crashes < expectedCrashes; crashes++) {
       world.runUntil("it crashes", () -> !member.isAlive());
@@ -233,7 +279,7 @@ class FailingEventsSimTest {
     }
 
     assertThat(world.settle()).matches(Verdict::isAtLeastOnce);
-    assertThat(member.deadLetters).extracting(Event::number).containsExactly(301L);
+    assertThat(member.deadLetters).extracting(Event::number).containsExactly(culprit);
     assertThat(member.givenUp.getFirst().error()).contains("crashed");
   }
 

@@ -3,6 +3,7 @@ package io.kaiku.durable.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -102,7 +103,7 @@ class GroupStatusSimTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"0, -10", "0, 10", "1, -10", "1, 10", "1, -100000"})
+  @CsvSource({"0, -10", "1, 10"})
   void aWrongClockIsNamedAndStopsNothingWhileAnotherKeeperIsDown(int index, long minutes) {
     SimKeeper wrong = world.keeper(index);
     publisher.store(1);
@@ -117,6 +118,13 @@ class GroupStatusSimTest {
       assertThat(problemOf(world.keeper(1 - index), reporter)).isEmpty();
     }
     assertThat(wrong.warnings()).anyMatch(text -> text.contains("check the clocks"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, 10", "1, -10", "1, -100000"})
+  @Tag("long")
+  void anyWrongClockIsNamedAndStopsNothing(int index, long minutes) {
+    aWrongClockIsNamedAndStopsNothingWhileAnotherKeeperIsDown(index, minutes);
   }
 
   private static String problemOf(SimKeeper keeper, SimKeeper reporter) {

@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A keeper can serve many more idle members than active ones, and survives when all wake. */
@@ -296,6 +297,12 @@ class JoiningSimTest {
 
   @Test
   void waitingNeverLosesAnEventOrGivesABucketTwoOwners() {
+    SeedRunner.each(1, JoiningSimTest::assertSafeUnderOutages);
+  }
+
+  @Test
+  @Tag("long")
+  void waitingIsSafeInFurtherHistories() {
     SeedRunner.each(3, JoiningSimTest::assertSafeUnderOutages);
   }
 

@@ -6,6 +6,7 @@ import io.kaiku.durable.core.group.CatalogueConfig;
 import io.kaiku.durable.core.rpc.DurableMessage;
 import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.TopicSpec;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -21,7 +22,7 @@ class LateRetriesSimTest {
   private final SimPublisher cutOff = world.addPublisher();
 
   @ParameterizedTest
-  @ValueSource(ints = {35, 115, 125, 155, 190, 630, 1_500})
+  @ValueSource(ints = {35, 125, 190})
   void anEventThatIsRepeatedElsewhereIsStoredOnce(int cutSeconds) {
     SimPublisher other = world.addPublisher();
     world.encodesMessages = false;
@@ -38,6 +39,13 @@ class LateRetriesSimTest {
     cutOff.store(1);
 
     assertThat(world.replayToEnd(DurableWorld.TOPIC, DurableWorld.BEGINNING)).hasSize(3);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {115, 155, 630, 1_500})
+  @Tag("long")
+  void anEventThatIsRepeatedElsewhereIsStoredOnceAfterAnyCut(int cutSeconds) {
+    anEventThatIsRepeatedElsewhereIsStoredOnce(cutSeconds);
   }
 
   @Test

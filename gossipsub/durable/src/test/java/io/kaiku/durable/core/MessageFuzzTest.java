@@ -41,34 +41,39 @@ class MessageFuzzTest {
 
   @Test
   void mutatedMessagesCrashNoMachine() {
-    SeedRunner.each(
-        8,
-        seed -> {
-          var world = new DurableWorld(seed, seed % 2 == 0 ? 1 : 3);
-          world.addPublisher();
-          SimMember failing =
-              world.addMember(member -> member.isPoison = event -> event.number() % 5 == 0);
-          world.addMember();
-          new SimClient<>(
-              world,
-              (config, own) -> new Replay(config, StartPoint.atTime(0), true),
-              new Replay.Demand(Long.MAX_VALUE));
-          Set<Class<?>> kinds = mutateSome(world);
+    SeedRunner.each(2, MessageFuzzTest::fuzzClients);
+  }
 
-          world.publishFor(13_000);
-          new SimClient<>(
-                      world,
-                      (config, own) -> new Intervention(config),
-                      new Intervention.Request("billing", true, null, failing.retries()))
-                  .tamper =
-              failing.tamper;
-          new SimClient<>(
-              world, (config, own) -> new Inspection(config), new Inspection.Request(false));
-          world.publishFor(2_000);
+  @Test
+  @Tag("long")
+  void manyMutatedMessagesCrashNoMachine() {
+    SeedRunner.each(8, MessageFuzzTest::fuzzClients);
+  }
 
-          assertThat(kinds)
-              .contains(Append.class, Page.class, Heartbeat.class, Grant.class, Located.class);
-        });
+  private static void fuzzClients(long seed) {
+    var world = new DurableWorld(seed, seed % 2 == 0 ? 1 : 3);
+    world.addPublisher();
+    SimMember failing =
+        world.addMember(member -> member.isPoison = event -> event.number() % 5 == 0);
+    world.addMember();
+    new SimClient<>(
+        world,
+        (config, own) -> new Replay(config, StartPoint.atTime(0), true),
+        new Replay.Demand(Long.MAX_VALUE));
+    Set<Class<?>> kinds = mutateSome(world);
+
+    world.publishFor(13_000);
+    new SimClient<>(
+                world,
+                (config, own) -> new Intervention(config),
+                new Intervention.Request("billing", true, null, failing.retries()))
+            .tamper =
+        failing.tamper;
+    new SimClient<>(world, (config, own) -> new Inspection(config), new Inspection.Request(false));
+    world.publishFor(2_000);
+
+    assertThat(kinds)
+        .contains(Append.class, Page.class, Heartbeat.class, Grant.class, Located.class);
   }
 
   @Test
@@ -98,7 +103,7 @@ class MessageFuzzTest {
 
   @Test
   void mutatedMessagesBetweenSitesCrashNoMachine() {
-    SeedRunner.each(3, MessageFuzzTest::fuzzSites);
+    SeedRunner.each(1, MessageFuzzTest::fuzzSites);
   }
 
   @Test

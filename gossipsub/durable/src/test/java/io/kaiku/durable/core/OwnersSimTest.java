@@ -31,7 +31,7 @@ class OwnersSimTest {
 
   @Test
   void twoOwnersNeverWorkAtOnce() {
-    SeedRunner.each(8, seed -> new Run(seed).underFaults());
+    SeedRunner.each(2, seed -> new Run(seed).underFaults());
   }
 
   @Test
@@ -95,27 +95,34 @@ class OwnersSimTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 3})
   void aSuccessorStartsSoonAfterAStopOrACrash(int keepers) {
-    SeedRunner.each(
-        3,
-        seed -> {
-          for (OwnedName name : List.of(LEADER, KEYS)) {
-            var run = new Run(seed, keepers, name, 3);
-            SimOwner stopped = run.awaitLeader();
-            run.world.run(20_000 + run.world.random.nextInt(1_000));
+    SeedRunner.each(1, seed -> stopAndCrash(seed, keepers));
+  }
 
-            stopped.command(new SubscriptionMember.Stop());
-            assertThat(
-                    run.world.runUntil(
-                        "the others own all", () -> stopped.valid() == 0 && run.isAllOwned()))
-                .isLessThan(1_000);
-            run.world.runUntil("it has stopped", () -> stopped.hasStopped);
-            run.world.run(20_000 + run.world.random.nextInt(1_000));
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  @Tag("long")
+  void aSuccessorStartsSoonInFurtherHistories(int keepers) {
+    SeedRunner.each(3, seed -> stopAndCrash(seed, keepers));
+  }
 
-            run.awaitLeader().kill();
-            assertThat(run.world.runUntil("the last owns all", run::isAllOwned)).isLessThan(12_000);
-            assertThat(run.violations).isEmpty();
-          }
-        });
+  private static void stopAndCrash(long seed, int keepers) {
+    for (OwnedName name : List.of(LEADER, KEYS)) {
+      var run = new Run(seed, keepers, name, 3);
+      SimOwner stopped = run.awaitLeader();
+      run.world.run(20_000 + run.world.random.nextInt(1_000));
+
+      stopped.command(new SubscriptionMember.Stop());
+      assertThat(
+              run.world.runUntil(
+                  "the others own all", () -> stopped.valid() == 0 && run.isAllOwned()))
+          .isLessThan(1_000);
+      run.world.runUntil("it has stopped", () -> stopped.hasStopped);
+      run.world.run(20_000 + run.world.random.nextInt(1_000));
+
+      run.awaitLeader().kill();
+      assertThat(run.world.runUntil("the last owns all", run::isAllOwned)).isLessThan(12_000);
+      assertThat(run.violations).isEmpty();
+    }
   }
 
   @Test

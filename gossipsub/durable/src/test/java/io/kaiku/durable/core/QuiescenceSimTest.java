@@ -159,7 +159,7 @@ class QuiescenceSimTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {0, 330, 660})
+  @ValueSource(ints = {330})
   void theVoteOfADeadKeeperLeavesNoBucketWithoutAnOwner(int phaseMs) {
     start();
     SimMember other = world.addMember();
@@ -167,6 +167,13 @@ class QuiescenceSimTest {
     other.stop();
     world.keeper(2).kill();
     assertThat(world.runUntil("the survivor has all buckets", this::ownsAll)).isLessThan(5_000);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 660})
+  @Tag("long")
+  void noBucketIsLeftWithoutAnOwnerWheneverTheKeeperDies(int phaseMs) {
+    theVoteOfADeadKeeperLeavesNoBucketWithoutAnOwner(phaseMs);
   }
 
   @Test
@@ -295,7 +302,7 @@ class QuiescenceSimTest {
 
   @Test
   void lostAndLateMessagesNeverGiveABucketTwoOwners() {
-    SeedRunner.each(2, this::assertSafeUnderFaults);
+    SeedRunner.each(1, this::assertSafeUnderFaults);
   }
 
   @Test

@@ -14,6 +14,7 @@ import io.kaiku.kernel.queue.QueuePolicy;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
 import io.kaiku.simkit.SeedRunner;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A rolling deployment in which a subscription gains a subject. */
@@ -21,6 +22,12 @@ class SubjectChangeSimTest {
 
   @Test
   void noEventOfTheNewSubjectIsSkippedOnceTheFirstNewReplicaIsReady() {
+    SeedRunner.each(2, SubjectChangeSimTest::deploy);
+  }
+
+  @Test
+  @Tag("long")
+  void noEventOfTheNewSubjectIsSkippedInFurtherDeployments() {
     SeedRunner.each(6, SubjectChangeSimTest::deploy);
   }
 

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -192,24 +193,29 @@ class SubscriptionSimTest {
 
   @Test
   void concurrentCreationsSkipNothingThatFollowsTheFirst() {
-    SeedRunner.each(
-        10,
-        seed -> {
-          var other = new DurableWorld(seed, 3);
-          SimPublisher writer = other.addPublisher();
-          other.run(500).net.latency(Latency.uniform(1, 400));
-          for (int i = 0; i < 3; i++) {
-            other.addMember(it -> it.options = options(List.of(), SubscriptionChange.NOW, 1));
-            other.keeper(i).clockErrorMs = other.random.nextInt(-60_000, 60_000);
-            other.run(other.random.nextInt(600));
-          }
-          other.runUntil(
-              "one is ready", () -> other.members.stream().anyMatch(member -> member.ready));
-          writer.publish(5);
+    SeedRunner.each(3, SubscriptionSimTest::createConcurrently);
+  }
 
-          assertThat(other.settle())
-              .matches(verdict -> verdict.isAtLeastOnce() && verdict.acknowledged() == 5);
-        });
+  @Test
+  @Tag("long")
+  void concurrentCreationsSkipNothingInFurtherHistories() {
+    SeedRunner.each(10, SubscriptionSimTest::createConcurrently);
+  }
+
+  private static void createConcurrently(long seed) {
+    var other = new DurableWorld(seed, 3);
+    SimPublisher writer = other.addPublisher();
+    other.run(500).net.latency(Latency.uniform(1, 400));
+    for (int i = 0; i < 3; i++) {
+      other.addMember(it -> it.options = options(List.of(), SubscriptionChange.NOW, 1));
+      other.keeper(i).clockErrorMs = other.random.nextInt(-60_000, 60_000);
+      other.run(other.random.nextInt(600));
+    }
+    other.runUntil("one is ready", () -> other.members.stream().anyMatch(member -> member.ready));
+    writer.publish(5);
+
+    assertThat(other.settle())
+        .matches(verdict -> verdict.isAtLeastOnce() && verdict.acknowledged() == 5);
   }
 
   @Test

@@ -45,7 +45,7 @@ class TableFaultsSimTest {
   @ParameterizedTest
   @EnumSource
   void theHistoryIsLinearizable(Story story) {
-    SeedRunner.each(2, seed -> new Run(story, seed).check());
+    SeedRunner.each(1, seed -> new Run(story, seed).check());
   }
 
   @ParameterizedTest

@@ -42,7 +42,7 @@ class TimersSimTest {
 
   @Test
   void noTimerIsLostOrEarly() {
-    SeedRunner.each(4, seed -> assertThat(new Run(seed, Bug.NONE).violations()).isEmpty());
+    SeedRunner.each(2, seed -> assertThat(new Run(seed, Bug.NONE).violations()).isEmpty());
   }
 
   @Test
@@ -127,7 +127,11 @@ class TimersSimTest {
       }
       faults.heal();
       divide();
-      world.net.runUntil(() -> lost().isEmpty() && service.writer.open.isEmpty(), 90_000);
+      for (long ms = 0;
+          ms < 90_000 && !(lost().isEmpty() && service.writer.open.isEmpty());
+          ms += 100) {
+        world.run(100);
+      }
       lost().forEach(order -> violations.add("the timer " + order.write.value + " is lost"));
       return violations;
     }

@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -54,7 +55,7 @@ class UnwellMemberSimTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2, 3})
+  @ValueSource(ints = {2})
   void eventsExpireAtMembersWhoseLogsHaveNoSpace(int count) {
     retainFor(TopicSpec.MIN_AGE_MS);
     publisher.store(5);
@@ -64,6 +65,13 @@ class UnwellMemberSimTest {
     world.run(TopicSpec.MIN_AGE_MS + 60_000);
 
     assertThat(world.keepers).allMatch(keeper -> keeper.status().report().getHeld() == 0);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  @Tag("long")
+  void eventsExpireWhateverNumberOfLogsHasNoSpace(int count) {
+    eventsExpireAtMembersWhoseLogsHaveNoSpace(count);
   }
 
   @ParameterizedTest

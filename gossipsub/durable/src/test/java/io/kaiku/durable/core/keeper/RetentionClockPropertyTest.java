@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kaiku.durable.core.rpc.Manifest;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RetentionClockPropertyTest {
@@ -16,7 +17,17 @@ class RetentionClockPropertyTest {
 
   @Test
   void anEventExpiresEarlyByAtMostTheTimeForWhichTheClockWasWrong() {
-    for (long seed = 0; seed < 50; seed++) {
+    checkHistories(10);
+  }
+
+  @Test
+  @Tag("long")
+  void noEventExpiresEarlierInManyHistories() {
+    checkHistories(50);
+  }
+
+  private static void checkHistories(int count) {
+    for (long seed = 0; seed < count; seed++) {
       var random = new SplittableRandom(seed);
       var errorMs = new AtomicLong();
       var config =

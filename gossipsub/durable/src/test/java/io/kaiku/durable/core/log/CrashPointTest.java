@@ -52,6 +52,12 @@ class CrashPointTest {
 
   @Test
   void syncedWritesSurviveAFaultAtEveryOperation() {
+    assertThat(enumerate(1, 80, false)).isGreaterThan(333);
+  }
+
+  @Test
+  @Tag("long")
+  void syncedWritesSurviveAFaultAtEveryOperationOfFurtherHistories() {
     assertThat(enumerate(3, 80, false)).isGreaterThan(1_000);
   }
 
