@@ -267,10 +267,14 @@ final class DurableWorld {
     return this;
   }
 
-  /** Lets days pass in which all processes are suspended, and then a minute in which they run. */
+  /** Lets time pass in which all processes are suspended, and then a minute in which they run. */
+  DurableWorld skip(long durationMs) {
+    processes.forEach(process -> process.suspend(durationMs));
+    return run(durationMs + 60_000);
+  }
+
   DurableWorld skipDays(int days) {
-    processes.forEach(process -> process.suspend(days * DAY_MS));
-    return run(days * DAY_MS + 60_000);
+    return skip(days * DAY_MS);
   }
 
   /** Runs while each publisher publishes about ten events a second. */

@@ -66,6 +66,7 @@ class JoiningSimTest {
     for (int round = 0; round < 30; round++) {
       long before = steps();
       if (world.run(5_000).members.stream().allMatch(member -> member.ready) && steps() == before) {
+
         return true;
       }
     }
@@ -124,6 +125,7 @@ class JoiningSimTest {
   /** It shows that the other tests have enough load. */
   @Test
   void withoutTheQueueTheOverloadNeverEnds() {
+    world.encodesMessages = false;
     startIdle(false);
     slowDown();
 

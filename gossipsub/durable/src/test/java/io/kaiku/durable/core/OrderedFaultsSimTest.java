@@ -49,7 +49,7 @@ class OrderedFaultsSimTest {
   @ParameterizedTest
   @EnumSource
   void nothingIsLostReorderedOrStoredTwice(Story story) {
-    SeedRunner.each(1, seed -> new Run(story, seed).check());
+    SeedRunner.each(1, seed -> new Run(story, seed).check(8));
   }
 
   @ParameterizedTest
@@ -57,7 +57,7 @@ class OrderedFaultsSimTest {
   @Tag("long")
   void manyRunsLoseNothing(Story story) {
     SeedRunner.each(
-        Integer.getInteger("kaiku.sim.seeds", story.seeds), seed -> new Run(story, seed).check());
+        Integer.getInteger("kaiku.sim.seeds", story.seeds), seed -> new Run(story, seed).check(14));
   }
 
   private static final class Run {
@@ -121,9 +121,9 @@ class OrderedFaultsSimTest {
       }
     }
 
-    void check() {
+    void check(int rounds) {
       publishFor(random.nextInt(story == Story.LONE_CONVERSION ? 300 : 3_000));
-      for (int i = 0; i < 14; i++) {
+      for (int i = 0; i < rounds; i++) {
         isRedundant |= story.keepers > 1 && hasReachedPlan();
         if (isRedundant && random.nextInt(5) == 0) {
           faults.destroy();

@@ -49,7 +49,7 @@ class ReplicatedFaultsSimTest {
   @ParameterizedTest
   @EnumSource
   void allSitesHaveEachEventOnceAndAfterItsCauses(Story story) {
-    SeedRunner.each(1, seed -> new Run(story, seed).check());
+    SeedRunner.each(1, seed -> new Run(story, seed).check(6));
   }
 
   @ParameterizedTest
@@ -57,7 +57,7 @@ class ReplicatedFaultsSimTest {
   @Tag("long")
   void manyRunsConverge(Story story) {
     SeedRunner.each(
-        Integer.getInteger("kaiku.sim.seeds", 500), seed -> new Run(story, seed).check());
+        Integer.getInteger("kaiku.sim.seeds", 500), seed -> new Run(story, seed).check(10));
   }
 
   private static final class Run {
@@ -124,12 +124,12 @@ class ReplicatedFaultsSimTest {
       }
     }
 
-    void check() {
+    void check(int rounds) {
       var faults = new RandomFaults(world);
       faults.movesKeeperClock = story != Story.EXPIRY;
       faults.spared = process -> process instanceof SimClient || process instanceof SimOperator;
       publishFor(random.nextInt(3_000));
-      for (int i = 0; i < 10; i++) {
+      for (int i = 0; i < rounds; i++) {
         switch (random.nextInt(5)) {
           case 0 -> sites.isolate(world.any(names));
           case 1 -> cutLink();

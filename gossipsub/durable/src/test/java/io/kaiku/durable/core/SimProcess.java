@@ -20,7 +20,6 @@ import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A process that runs one machine. It can be frozen, have a wrong clock, and lose what it sends to
@@ -62,7 +61,6 @@ abstract class SimProcess<C, T, E> {
   private int incarnation;
   private long busyUntilMs;
   private long suspendedUntilMs;
-  private @Nullable Sent lastSent;
 
   /** Resumes a frozen process. */
   private record Thaw() {}
@@ -70,8 +68,6 @@ abstract class SimProcess<C, T, E> {
   private record Injected(In<?, Envelope, ?> in) {}
 
   private record Delayed(PeerId to, Envelope message) {}
-
-  private record Sent(Envelope message, int bytes, Envelope decoded) {}
 
   SimProcess(DurableWorld world, String dataCentre) {
     this.world = world;
@@ -269,7 +265,6 @@ abstract class SimProcess<C, T, E> {
       while (!frozen && !inbox.isEmpty()) {
         machine.handle(inbox.remove(), nowMs, effects);
         effects.drain(effect -> perform(effect, out));
-        lastSent = null;
       }
     };
   }
@@ -299,21 +294,16 @@ abstract class SimProcess<C, T, E> {
     return 0;
   }
 
-  /** Encodes and decodes a message, but only once while the same one goes to several peers. */
   private Envelope overTheWire(Envelope message) {
     if (!world.encodesMessages) {
       return message;
     }
-    if (lastSent == null || !lastSent.message.equals(message)) {
-      Bytes encoded = message.encode();
-      try {
-        lastSent =
-            new Sent(message, encoded.size(), Objects.requireNonNull(Envelope.decode(encoded)));
-      } catch (MalformedException e) {
-        throw new AssertionError(message.toString(), e);
-      }
+    Bytes encoded = message.encode();
+    sentBytes += encoded.size();
+    try {
+      return Objects.requireNonNull(Envelope.decode(encoded));
+    } catch (MalformedException e) {
+      throw new AssertionError(message.toString(), e);
     }
-    sentBytes += lastSent.bytes;
-    return lastSent.decoded;
   }
 }

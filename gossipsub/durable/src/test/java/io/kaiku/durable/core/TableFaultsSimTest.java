@@ -45,7 +45,7 @@ class TableFaultsSimTest {
   @ParameterizedTest
   @EnumSource
   void theHistoryIsLinearizable(Story story) {
-    SeedRunner.each(1, seed -> new Run(story, seed).check());
+    SeedRunner.each(1, seed -> new Run(story, seed).check(7));
   }
 
   @ParameterizedTest
@@ -55,7 +55,7 @@ class TableFaultsSimTest {
   void manyHistoriesAreLinearizable(Story story) {
     SeedRunner.each(
         Integer.getInteger("kaiku.sim.seeds", story == Story.LONE ? 1_400 : 300),
-        seed -> new Run(story, seed).check());
+        seed -> new Run(story, seed).check(12));
   }
 
   @ParameterizedTest
@@ -127,7 +127,7 @@ class TableFaultsSimTest {
       }
     }
 
-    void check() {
+    void check(int rounds) {
       var faults = new RandomFaults(world);
       faults.spared = SimOperator.class::isInstance;
       users.getFirst().put("cold");
@@ -136,7 +136,7 @@ class TableFaultsSimTest {
       if (story == Story.GROWTH) {
         world.operator().found(planned);
       }
-      for (int i = 0; i < 12; i++) {
+      for (int i = 0; i < rounds; i++) {
         if (story == Story.GROUP && random.nextInt(5) == 0) {
           faults.destroy();
         } else {

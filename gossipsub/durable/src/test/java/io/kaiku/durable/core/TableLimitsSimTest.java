@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -58,35 +59,41 @@ class TableLimitsSimTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 3})
   void aFullDiskLosesNoAcknowledgedWrite(int keepers) {
-    SeedRunner.each(
-        3,
-        seed -> {
-          start(seed, keepers, DurableWorld.SPEC.asTable(TableRules.PLAIN));
-          user.valueBytes = 30_000;
-          assertThat(put("cold")).isTrue();
-          world.keepers.forEach(
-              keeper ->
-                  keeper.disk.capacity(
-                      keeper.disk.used() + world.random.nextLong(200_000, 1_500_000)));
-          Map<String, String> acknowledged = new HashMap<>(Map.of("cold", "v0"));
-          String key = "";
-          for (int i = 0; i < 500 && user.failures.isEmpty(); i++) {
-            key = "k" + world.random.nextInt(1 + i / 3);
-            SimTableUser.Write write = user.put(key);
-            if (user.await()) {
-              acknowledged.put(key, write.value);
-            }
-          }
-          assertThat(user.failures).as("the disk has become full").isNotEmpty();
-          acknowledged.remove(key); // The outcome of its last write may be unknown.
+    SeedRunner.each(1, seed -> fillTheDisk(seed, keepers));
+  }
 
-          world.keepers.forEach(SimKeeper::cutPower);
-          world.keepers.forEach(keeper -> keeper.disk.capacity(Long.MAX_VALUE));
-          world.keepers.forEach(SimKeeper::start);
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  @Tag("long")
+  void aFullDiskLosesNoWriteInFurtherHistories(int keepers) {
+    SeedRunner.each(3, seed -> fillTheDisk(seed, keepers));
+  }
 
-          assertThat(user.read(acknowledged.keySet())).isEqualTo(acknowledged);
-          world.runUntil("writes are taken again", () -> put("cold"));
-        });
+  private void fillTheDisk(long seed, int keepers) {
+    start(seed, keepers, DurableWorld.SPEC.asTable(TableRules.PLAIN));
+    user.valueBytes = 30_000;
+    assertThat(put("cold")).isTrue();
+    world.keepers.forEach(
+        keeper ->
+            keeper.disk.capacity(keeper.disk.used() + world.random.nextLong(200_000, 1_500_000)));
+    Map<String, String> acknowledged = new HashMap<>(Map.of("cold", "v0"));
+    String key = "";
+    for (int i = 0; i < 500 && user.failures.isEmpty(); i++) {
+      key = "k" + world.random.nextInt(1 + i / 3);
+      SimTableUser.Write write = user.put(key);
+      if (user.await()) {
+        acknowledged.put(key, write.value);
+      }
+    }
+    assertThat(user.failures).as("the disk has become full").isNotEmpty();
+    acknowledged.remove(key); // The outcome of its last write may be unknown.
+
+    world.keepers.forEach(SimKeeper::cutPower);
+    world.keepers.forEach(keeper -> keeper.disk.capacity(Long.MAX_VALUE));
+    world.keepers.forEach(SimKeeper::start);
+
+    assertThat(user.read(acknowledged.keySet())).isEqualTo(acknowledged);
+    world.runUntil("writes are taken again", () -> put("cold"));
   }
 
   @ParameterizedTest

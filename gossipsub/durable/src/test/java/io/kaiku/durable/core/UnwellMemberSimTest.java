@@ -8,6 +8,7 @@ import io.kaiku.durable.core.rpc.Manifest;
 import io.kaiku.durable.core.rpc.Refusal;
 import io.kaiku.durable.core.rpc.TopicSpec;
 import java.util.List;
+import java.util.function.LongConsumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -55,23 +56,27 @@ class UnwellMemberSimTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2})
+  @ValueSource(ints = {1, 2, 3})
   void eventsExpireAtMembersWhoseLogsHaveNoSpace(int count) {
+    expireWithFullLogs(count, world::skip);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3})
+  @Tag("long")
+  void eventsExpireAtMembersThatRunForAnHourWithoutSpace(int count) {
+    expireWithFullLogs(count, ms -> world.run(ms + 60_000));
+  }
+
+  private void expireWithFullLogs(int count, LongConsumer passTime) {
     retainFor(TopicSpec.MIN_AGE_MS);
     publisher.store(5);
     world.encodesMessages = false;
     world.run(1_000).keepers.stream().limit(count).forEach(keeper -> keeper.isLogFull = true);
 
-    world.run(TopicSpec.MIN_AGE_MS + 60_000);
+    passTime.accept(TopicSpec.MIN_AGE_MS);
 
     assertThat(world.keepers).allMatch(keeper -> keeper.status().report().getHeld() == 0);
-  }
-
-  @ParameterizedTest
-  @ValueSource(ints = {1, 3})
-  @Tag("long")
-  void eventsExpireWhateverNumberOfLogsHasNoSpace(int count) {
-    eventsExpireAtMembersWhoseLogsHaveNoSpace(count);
   }
 
   @ParameterizedTest
@@ -165,7 +170,7 @@ class UnwellMemberSimTest {
     world.encodesMessages = false;
     world.run(1_000).keeper(2).isLogFull = true;
     retainFor(DurableWorld.DAY_MS);
-    world.run(TopicSpec.MIN_AGE_MS + 60_000);
+    world.skip(TopicSpec.MIN_AGE_MS);
 
     for (SimKeeper keeper : world.keepers.subList(0, 2)) {
       keeper.isLogStalled = true;
