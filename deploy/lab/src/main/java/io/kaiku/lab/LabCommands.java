@@ -2,8 +2,8 @@ package io.kaiku.lab;
 
 import io.kaiku.app.cli.CommandProvider;
 import io.kaiku.lab.bench.BenchCommand;
-import io.kaiku.lab.bench.WorkerCommand;
 import io.kaiku.lab.bench.floor.FloorCommand;
+import io.kaiku.lab.bench.libp2p.WorkerCommand;
 import io.kaiku.lab.sim.SimCommand;
 import java.util.LinkedHashMap;
 import java.util.Map;

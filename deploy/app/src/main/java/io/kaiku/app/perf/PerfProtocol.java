@@ -31,7 +31,7 @@ public final class PerfProtocol {
   }
 
   /** Runs a transfer as {@link #start} does, and waits for it. */
-  static long run(PeerSubstream substream, long up, long down) {
+  public static long run(PeerSubstream substream, long up, long down) {
     return CommandFutures.await(start(substream, up, down), "the transfer", TIMEOUT_S);
   }
 

@@ -1,6 +1,13 @@
 package io.kaiku.lab.bench;
 
+import io.kaiku.lab.bench.cluster.ClusterBenchmark;
+import io.kaiku.lab.bench.durable.DurableBenchmark;
+import io.kaiku.lab.bench.durable.TableBenchmark;
+import io.kaiku.lab.bench.libp2p.GossipBenchmark;
+import io.kaiku.lab.bench.libp2p.PeerWorkloads;
+import io.kaiku.lab.bench.libp2p.PublishBenchmark;
 import io.kaiku.lab.bench.router.RouterBenchmark;
+import io.kaiku.lab.bench.suite.SuiteCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
@@ -12,17 +19,17 @@ import picocli.CommandLine.Spec;
     description = "Run a benchmark on this machine.",
     subcommands = {
       SuiteCommand.class,
-      BenchmarkWorkloads.Noise.class,
-      BenchmarkWorkloads.Tls.class,
-      BenchmarkWorkloads.Quic.class,
-      BenchmarkWorkloads.Wan.class,
-      BenchmarkWorkloads.Many.class,
-      BenchmarkWorkloads.Handshake.class,
-      BenchmarkWorkloads.Request.class,
+      PeerWorkloads.Noise.class,
+      PeerWorkloads.Tls.class,
+      PeerWorkloads.Quic.class,
+      PeerWorkloads.Wan.class,
+      PeerWorkloads.Many.class,
+      PeerWorkloads.Handshake.class,
+      PeerWorkloads.Request.class,
       GossipBenchmark.class,
       RouterBenchmark.class,
-      BenchmarkWorkloads.Dht.class,
-      BenchmarkWorkloads.Idle.class,
+      PeerWorkloads.Dht.class,
+      PeerWorkloads.Idle.class,
       StartupBenchmark.class,
       PublishBenchmark.class,
       BusBenchmark.class,
@@ -31,8 +38,8 @@ import picocli.CommandLine.Spec;
       RpcBenchmark.class,
       SoakBenchmark.class,
       ClusterBenchmark.class,
-      BenchmarkWorkloads.Resume.class,
-      BenchmarkWorkloads.Paid.class
+      PeerWorkloads.Resume.class,
+      PeerWorkloads.Paid.class
     })
 public final class BenchCommand implements Runnable {
   @Spec private CommandSpec spec = CommandSpec.create();

@@ -1,52 +1,43 @@
 package io.kaiku.lab.bench;
 
-import io.kaiku.lab.bench.Benchmark.Metric;
-import io.kaiku.lab.bench.compare.OptionChecks;
+import io.kaiku.lab.bench.compare.BenchOptions;
+import io.kaiku.lab.bench.compare.Metric;
 import io.kaiku.lab.bench.process.WorkerClassPath;
 import io.kaiku.lab.bench.worker.ObserverSwitch;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Option;
+import java.util.function.Supplier;
 
 /** The option of the benchmarks that can run an {@link ObserverSwitch}. */
-final class ObserverOption {
-  static final Metric PERCENT = new Metric("observedPercent", "% kept", true);
+final class ObserverOption extends BenchOptions {
+  static final Metric PERCENT = Metric.rate("observedPercent", "% kept");
 
-  @Option(
-      names = "--observer",
-      paramLabel = "kamon|opentelemetry",
-      description =
-          "Switch an observer on and off in turn, and report how much of the rate is kept"
-              + " while it is on.")
-  private @Nullable String library;
+  private final Supplier<String> library =
+      choice(
+          "--observer",
+          "",
+          List.of("kamon", "opentelemetry"),
+          "Switch an observer on and off in turn, and report how much of the rate is kept while it"
+              + " is on");
 
   boolean isSet() {
-    return library != null;
+    return !library.get().isEmpty();
   }
 
-  void validate(CommandSpec spec, boolean hasOtherSystems, int seconds) {
-    if (library != null) {
-      OptionChecks.require(
-          spec,
-          List.of("kamon", "opentelemetry").contains(library),
-          "--observer accepts kamon or opentelemetry, not " + library);
-      OptionChecks.require(
-          spec,
-          !hasOtherSystems,
-          "--observer compares Kaiku with itself, so omit --against and --border");
-      OptionChecks.require(spec, seconds >= 2, "--observer needs at least 2 --seconds");
-    }
+  void check(boolean hasOtherSystems, int seconds) {
+    require(
+        !isSet() || !hasOtherSystems,
+        "--observer compares Kaiku with itself, so omit --against and --border");
+    require(!isSet() || seconds >= 2, "--observer needs at least 2 --seconds");
   }
 
   /** Returns the options for the JVM of a worker, including its class path. */
-  List<String> jvmOptions(String classPath) {
-    if (library == null) {
+  List<String> jvmOptionsFor(String classPath) {
+    if (!isSet()) {
       return List.of("-cp", classPath);
     }
     return List.of(
-        "-D" + ObserverSwitch.PROPERTY + "=" + library,
+        "-D" + ObserverSwitch.PROPERTY + "=" + library.get(),
         "-cp",
-        WorkerClassPath.withLibrary(classPath, library));
+        WorkerClassPath.withLibrary(classPath, library.get()));
   }
 }

@@ -1,240 +1,295 @@
 package io.kaiku.lab.bench;
 
-import io.kaiku.app.cli.ExitCode;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.app.cli.OutputOptions;
-import io.kaiku.app.cli.TimeConverter;
-import io.kaiku.lab.bench.Benchmark.Metric;
-import io.kaiku.lab.bench.Measurements.Row;
-import io.kaiku.lab.bench.bus.BusSystem;
-import io.kaiku.lab.bench.compare.OptionChecks;
+import io.kaiku.lab.bench.bus.BusWorkload;
+import io.kaiku.lab.bench.compare.BenchCase;
+import io.kaiku.lab.bench.compare.BenchTrial;
+import io.kaiku.lab.bench.compare.Figures;
+import io.kaiku.lab.bench.compare.Metric;
+import io.kaiku.lab.bench.compare.RepeatedBenchmark;
+import io.kaiku.lab.bench.compare.ResultTable;
+import io.kaiku.lab.bench.compare.Turns;
 import io.kaiku.lab.bench.process.BenchDirectory;
+import io.kaiku.lab.bench.process.DelayProxy;
 import io.kaiku.lab.bench.process.WorkerClassPath;
+import io.kaiku.lab.bench.process.WorkerProcess;
 import io.kaiku.lab.bench.rival.NatsServer;
 import io.kaiku.lab.bench.rival.TlsCredentials;
+import io.kaiku.lab.bench.rpc.RpcWorker;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalDouble;
-import java.util.concurrent.Callable;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** Compares request/reply with NATS and grpc-java, and entities with Pekko Cluster Sharding. */
 @Command(
     name = "rpc",
     description =
         "Rate and latency of calls from a client process to a server process that echoes them.")
-final class RpcBenchmark implements Callable<Integer>, Measurable {
-  static final Metric RATE = new Metric("callsPerSecond", "calls/s", true);
-
-  private static final String KAIKU = "kaiku";
-
+final class RpcBenchmark extends RepeatedBenchmark {
+  private static final Metric CPU = Metric.cost("cpuMicrosPerCall", "CPU µs/call");
   private static final String UNKEYED = "unkeyed";
-  private static final int MAX_IN_FLIGHT = 16_384;
 
-  private static final List<Metric> METRICS = List.of(RATE, BusWorkload.P50, BusWorkload.P99);
-
-  @Option(
-      names = "--against",
-      split = ",",
-      paramLabel = "nats,grpc,pekko",
-      description = "Also measure these systems, with TLS. NATS is built with Go on first use.")
-  private List<String> against = new ArrayList<>();
-
-  @Option(
-      names = "--bytes",
-      paramLabel = "N",
-      defaultValue = "128",
-      description = "Size of requests and responses, 8 to 131072 (default: ${DEFAULT-VALUE}).")
-  private int bytes;
-
-  @Option(
-      names = "--in-flight",
-      split = ",",
-      paramLabel = "N",
-      description =
-          "Numbers of concurrent calls, 1 to 16384 (default: 64,1, or 12000,1 with --border).")
-  private List<Integer> inFlight = new ArrayList<>();
-
-  @Option(
-      names = "--seconds",
-      converter = TimeConverter.WholeSeconds.class,
-      paramLabel = "N",
-      defaultValue = "30",
-      description = "Duration of each measurement, 1 to 600 (default: ${DEFAULT-VALUE}).")
-  private int seconds;
-
-  @Option(
-      names = "--warm-up",
-      converter = TimeConverter.WholeSeconds.class,
-      paramLabel = "SECONDS",
-      defaultValue = "30",
-      description = "Warm-up of each system, 0 to 600 (default: ${DEFAULT-VALUE}).")
-  private int warmUpS;
-
-  @Option(
-      names = "--round-trip-ms",
-      paramLabel = "N",
-      defaultValue = "0",
-      description =
-          "Round trip that a proxy adds to the client's connection, 0 to 500"
-              + " (default: ${DEFAULT-VALUE}).")
-  private int roundTripMs;
-
-  @Option(
-      names = "--border",
-      description =
+  private final Supplier<List<String>> against =
+      options.choices(
+          "--against",
+          "",
+          List.of("nats", "grpc", "pekko"),
+          "Also measure these systems, with TLS. NATS is built with Go on first use");
+  private final Supplier<Integer> bytes =
+      options.number("--bytes", 128, Long.BYTES, 128 << 10, "Size of requests and responses");
+  private final Supplier<List<Integer>> inFlight =
+      options.numbers(
+          "--in-flight",
+          "",
+          1,
+          16_384,
+          "Numbers of concurrent calls: by default 64,1, or 12000,1 with --border");
+  private final Supplier<Integer> seconds =
+      options.seconds("--seconds", 30, 1, 600, "Duration of each measurement");
+  private final Supplier<Integer> warmUpS =
+      options.seconds("--warm-up", 30, 0, 600, "Warm-up of each system");
+  private final Supplier<Integer> roundTripMs =
+      options.number(
+          "--round-trip-ms", 0, 0, 500, "Round trip that a proxy adds to the client's connection");
+  private final Supplier<Boolean> border =
+      options.flag(
+          "--border",
           "Connect the client and the server only through a border node or a NATS gateway in each"
               + " of two data centres, with --round-trip-ms between these. Kaiku then has tickets"
-              + " and an observer.")
-  private boolean border;
+              + " and an observer");
+  private final Supplier<Integer> entities =
+      options.number(
+          "--entities",
+          0,
+          0,
+          100_000,
+          "Call this many entities on three replicas in turn, and then the same replicas without"
+              + " keys. The only rival is pekko, with Cluster Sharding");
+  private final ObserverOption observer = options.include(new ObserverOption());
 
-  @Option(
-      names = "--entities",
-      paramLabel = "N",
-      description =
-          "Call this many entities on three replicas in turn, up to 100000, and then the same"
-              + " replicas without keys. The only rival is pekko, with Cluster Sharding.")
-  private int entities;
-
-  @Mixin private final ObserverOption observer = new ObserverOption();
-  @Mixin private final Runner runner = new Runner();
-  @Mixin private final OutputOptions outputOptions = new OutputOptions();
-  @Spec private CommandSpec spec = CommandSpec.create();
-
-  private final Measurements<Integer> table = new Measurements<>(calls -> calls + " in flight");
-
-  @Override
-  public Integer call() throws IOException, GeneralSecurityException {
-    var unused = measure();
-    print();
-    return ExitCode.OK;
+  private record Calls(int inFlight) implements BenchCase {
+    @Override
+    public String title() {
+      return inFlight + " in flight";
+    }
   }
 
   @Override
-  public Figures measure() throws IOException, GeneralSecurityException {
-    runner.validate(spec);
-    OptionChecks.check(spec, "--bytes", bytes, Long.BYTES, 128 << 10);
-    OptionChecks.check(spec, "--seconds", seconds, 1, 600);
-    OptionChecks.check(spec, "--warm-up", warmUpS, 0, 600);
-    inFlight =
-        inFlight.isEmpty()
-            ? List.of(border ? 12_000 : 64, 1)
-            : inFlight.stream().distinct().toList();
-    inFlight.forEach(calls -> OptionChecks.check(spec, "--in-flight", calls, 1, MAX_IN_FLIGHT));
-    OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 500);
-    OptionChecks.require(spec, !border || roundTripMs > 0, "--border needs --round-trip-ms");
-    OptionChecks.require(
-        spec, !border || !against.contains("grpc"), "with --border, the only rival is nats");
-    OptionChecks.check(spec, "--entities", entities, 0, 100_000);
-    OptionChecks.require(
-        spec, entities == 0 || roundTripMs == 0, "--entities excludes --round-trip-ms");
-    observer.validate(spec, !against.isEmpty() || border || entities > 0, seconds);
-    Map<String, String> classPaths = new LinkedHashMap<>();
-    String classPath = WorkerClassPath.kaiku(false);
-    // The keeper of the entities has a data directory.
-    classPaths.put(
-        KAIKU, entities > 0 ? WorkerClassPath.withLibrary(classPath, "h2-mvstore") : classPath);
-    if (entities > 0) {
-      classPaths.put(UNKEYED, classPaths.get(KAIKU));
-    }
-    List<String> rivals = entities > 0 ? List.of("pekko") : List.of("nats", "grpc");
-    for (String rival : against) {
-      OptionChecks.require(
-          spec,
-          rivals.contains(rival),
-          "--against accepts nats, grpc, or pekko with --entities, not " + rival);
-      classPaths.put(
-          rival,
-          switch (rival) {
-            case "nats" ->
-                WorkerClassPath.withRival(WorkerClassPath.kaiku(false), BusSystem.NATS.label());
-            case "grpc" -> WorkerClassPath.withRival(WorkerClassPath.kaiku(false), "grpc");
-            default -> WorkerClassPath.withRival(WorkerClassPath.kaiku(false), "sharding");
-          });
-    }
-    if (against.contains("nats")) {
-      NatsServer.build();
-    }
-    var credentials = new TlsCredentials(BenchDirectory.create());
-    if (!against.isEmpty()) {
-      credentials.generate();
-    }
-    runner.run(table, warmUpS, warmUp -> measureEach(classPaths, warmUp, credentials));
-    return table;
+  protected void run() throws IOException, GeneralSecurityException {
+    List<String> rivals = against.get();
+    boolean hasEntities = entities.get() > 0;
+    options.require(!border.get() || roundTripMs.get() > 0, "--border needs --round-trip-ms");
+    options.require(
+        !border.get() || !rivals.contains("grpc"), "with --border, the only rival is nats");
+    options.require(!hasEntities || roundTripMs.get() == 0, "--entities excludes --round-trip-ms");
+    observer.check(!rivals.isEmpty() || border.get() || hasEntities, seconds.get());
+    options.require(
+        rivals.stream().allMatch(rival -> rival.equals("pekko") == hasEntities),
+        "--against accepts nats and grpc without --entities, and only pekko with it");
+    TlsCredentials credentials =
+        prepare(rivals.stream().map(RpcBenchmark::libraryOf).toList(), BenchDirectory.create());
+    var systems =
+        new ArrayList<>(
+            hasEntities ? List.of(ResultTable.KAIKU, UNKEYED) : List.of(ResultTable.KAIKU));
+    systems.addAll(rivals);
+    List<Integer> counts =
+        inFlight.get().isEmpty() ? List.of(border.get() ? 12_000 : 64, 1) : inFlight.get();
+    List<BenchTrial.Round> rounds =
+        counts.stream()
+            .map(Calls::new)
+            .flatMap(
+                calls ->
+                    border.get()
+                        ? Turns.slices(calls, seconds.get()).stream()
+                        : Stream.of(new BenchTrial.Round(calls, seconds.get())))
+            .toList();
+    var first = new Calls(counts.getFirst());
+    repeat(
+        warmUpS.get(),
+        warmUp -> {
+          Starter starter = system -> new Run(system, first, warmUp, credentials);
+          if (border.get()) {
+            compare(first, systems, rounds, starter);
+          } else {
+            compareInSequence(first, systems, rounds, starter);
+          }
+        });
   }
 
-  /** Measures one system after another, or all in {@link Turns} between closed sites. */
-  private void measureEach(Map<String, String> classPaths, int warmUp, TlsCredentials credentials)
-      throws IOException {
-    List<RpcRun> runs = new ArrayList<>();
-    try {
-      for (var system : classPaths.entrySet()) {
-        System.err.println("kaiku: measuring " + system.getKey());
-        var run = new RpcRun(system.getKey(), bytes, entities, credentials);
-        runs.add(run);
-        if (border) {
-          run.startClosed(system.getValue(), roundTripMs);
-          run.warmUp(inFlight.getFirst(), Turns.warmUpOf(run.system, warmUp));
-        } else {
-          run.startDirect(observer.jvmOptions(system.getValue()), roundTripMs);
-          run.warmUp(inFlight.getFirst(), warmUp);
-          inFlight.forEach(calls -> record(run, calls, seconds));
-          runs.removeLast().close();
-        }
-      }
-      for (int calls : inFlight) {
-        Turns.slices(seconds).forEach(slice -> runs.forEach(run -> record(run, calls, slice)));
-      }
-      runs.forEach(RpcRun::requireCrossed);
-    } finally {
-      runs.forEach(RpcRun::close);
-    }
+  private static String libraryOf(String system) {
+    return system.equals("pekko") ? "sharding" : system;
   }
 
-  private void record(RpcRun run, int calls, int forSeconds) {
-    List<Metric> metrics = observer.isSet() ? List.of(RATE, ObserverOption.PERCENT) : METRICS;
-    table.add(calls, run.system, run.measure(calls, forSeconds, metrics));
+  @Override
+  protected boolean survivesFailures() {
+    return false;
   }
 
-  private String compare(Row<Integer> row) {
-    return against.isEmpty()
-        ? ""
-        : Measurements.describe(row.ratio(KAIKU, against::contains), OptionalDouble.empty());
+  @Override
+  protected void addConditions(JsonFields json) throws IOException {
+    super.addConditions(json);
+    json.put("seconds", seconds.get())
+        .put("warmUpSeconds", warmUpS.get())
+        .put("bytes", bytes.get())
+        .put("roundTripMs", roundTripMs.get())
+        .put("border", border.get())
+        .put("entities", entities.get());
   }
 
-  private JsonFields json(Row<Integer> row) {
+  @Override
+  protected void addResults(JsonFields json) {
+    json.put("figures", table.rows().stream().map(this::json).toList());
+    super.addResults(json);
+  }
+
+  private JsonFields json(ResultTable.Row row) {
     var json =
-        JsonFields.document().put("inFlight", row.workload()).put("figure", row.metric().name());
-    row.medians().forEach((system, value) -> json.put(system, value.longValue()));
-    row.ratio(KAIKU, against::contains).ifPresent(ratio -> json.put("ratio", ratio));
-
+        JsonFields.document()
+            .put("inFlight", ((Calls) row.workload()).inFlight)
+            .put("figure", row.metric().name());
+    row.samples().forEach((system, series) -> json.put(system, (long) series.median()));
+    row.toBest(against.get()::contains)
+        .ifPresent(best -> json.put("ratio", best.value().orElseThrow()));
     return json;
   }
 
-  private void print() {
-    var lines =
-        new ArrayList<>(table.lines("to the best rival (above 1 favours Kaiku)", this::compare));
-    lines.addFirst(runner.describe(seconds, warmUpS));
-    var json =
-        JsonFields.document()
-            .put("bench", "rpc")
-            .put("bytes", bytes)
-            .put("roundTripMs", roundTripMs)
-            .put("border", border)
-            .put("entities", entities)
-            .put("seconds", seconds)
-            .put("warmUpSeconds", warmUpS)
-            .put("figures", table.rows().stream().map(this::json).toList());
-    outputOptions
-        .output()
-        .event(runner.addTo(json, table), () -> String.join(System.lineSeparator(), lines));
+  /** The processes of one system. */
+  private final class Run implements BenchTrial {
+    private final String system;
+    private final Calls warmUpCalls;
+    private final int ownWarmUpS;
+    private final TlsCredentials credentials;
+    private final ClosedSites sites;
+
+    /** The servers, followed by the client. */
+    private final List<WorkerProcess> workers = new ArrayList<>();
+
+    private @Nullable NatsServer broker;
+    private JsonNode latest = MissingNode.getInstance();
+    private long calls;
+
+    Run(String system, Calls warmUpCalls, int warmUpS, TlsCredentials credentials) {
+      this.system = system;
+      this.warmUpCalls = warmUpCalls;
+      this.ownWarmUpS = border.get() ? Turns.warmUpOf(system, warmUpS) : warmUpS;
+      this.credentials = credentials;
+      this.sites =
+          new ClosedSites(
+              DelayProxy.EmulatedLink.of(roundTripMs.get(), 0), credentials.directory());
+    }
+
+    @Override
+    public void warmUp(Figures figures) throws IOException {
+      String classPath = WorkerClassPath.withRival(WorkerClassPath.kaiku(false), libraryOf(system));
+      if (border.get()) {
+        startClosed(classPath);
+        call(warmUpCalls, Math.min(ownWarmUpS, BusWorkload.FIRST_SECONDS));
+        if (ownWarmUpS >= BusWorkload.FIRST_SECONDS) {
+          figures.put(BusWorkload.FIRST_RATE, latest.path(Metric.CALL_RATE.name()).asDouble());
+          call(warmUpCalls, ownWarmUpS - BusWorkload.FIRST_SECONDS);
+        }
+      } else {
+        // The keeper of the entities has a data directory.
+        boolean keeps = entities.get() > 0 && !system.equals("pekko");
+        startDirect(
+            observer.jvmOptionsFor(
+                keeps ? WorkerClassPath.withLibrary(classPath, "h2-mvstore") : classPath));
+        call(warmUpCalls, ownWarmUpS);
+      }
+    }
+
+    /** Starts the processes, with a delay on the client's connection. */
+    private void startDirect(List<String> jvmOptions) throws IOException {
+      broker = system.equals("nats") ? new NatsServer(credentials) : null;
+      start(jvmOptions, "server", broker == null ? "" : broker.url(), "");
+      String address = workers.getFirst().address();
+      while (entities.get() > 0 && workers.size() < RpcWorker.REPLICAS) {
+        start(jvmOptions, "server", address, "");
+      }
+      start(
+          jvmOptions,
+          "client",
+          roundTripMs.get() == 0 ? address : DelayProxy.start(address, roundTripMs.get()),
+          "");
+    }
+
+    private void startClosed(String classPath) throws IOException {
+      List<String> jvmOptions = List.of("-cp", classPath);
+      if (system.equals(ResultTable.KAIKU)) {
+        sites.startBorders(role -> List.of());
+        jvmOptions = sites.serviceOptions(classPath);
+      } else {
+        sites.startGateways(credentials);
+      }
+      start(jvmOptions, "server", sites.address(0), "dc0");
+      start(jvmOptions, "client", sites.address(1), "dc1");
+    }
+
+    private void start(List<String> jvmOptions, String role, String address, String dataCentre)
+        throws IOException {
+      var jvm = new ArrayList<>(WorkerProcess.plainJava());
+      jvm.addAll(jvmOptions);
+      workers.add(
+          WorkerProcess.startWorker(
+              jvm,
+              "rpc",
+              List.of(system, role, address, credentials.directory(), dataCentre, entities.get())));
+    }
+
+    /** Adds the figures of the client. Between sites, the CPU times follow them. */
+    @Override
+    public void round(BenchTrial.Round round, Figures figures) {
+      Map<Metric, Double> before = cpuSeconds();
+      call((Calls) round.workload(), round.seconds());
+      Map<Metric, Double> used = cpuSeconds();
+      before.forEach((role, from) -> used.merge(role, -from, Double::sum));
+      for (Metric metric :
+          observer.isSet()
+              ? List.of(Metric.CALL_RATE, ObserverOption.PERCENT)
+              : List.of(Metric.CALL_RATE, Metric.P50, Metric.P99)) {
+        figures.put(metric, latest.path(metric.name()).asDouble());
+      }
+      if (border.get()) {
+        figures.putCpu(CPU, used, latest.path("calls").asLong());
+      }
+    }
+
+    private void call(Calls workload, int forSeconds) {
+      latest = workers.getLast().execute("call", bytes.get(), workload.inFlight, forSeconds);
+      calls += latest.path("calls").asLong();
+    }
+
+    private Map<Metric, Double> cpuSeconds() {
+      var byRole = new LinkedHashMap<Metric, Double>();
+      byRole.put(BusWorkload.SENDER_CPU, workers.getLast().cpuSeconds());
+      byRole.put(BusWorkload.BORDERS_CPU, sites.cpuSeconds());
+      byRole.put(BusWorkload.RECEIVERS_CPU, workers.getFirst().cpuSeconds());
+      return byRole;
+    }
+
+    /** Fails unless the calls between sites have crossed the border nodes and the delayed link. */
+    @Override
+    public void finish(Figures figures) {
+      if (border.get()) {
+        workers.getFirst().requireAlive();
+        sites.requireCrossed(latest, 2 * calls * bytes.get());
+      }
+    }
+
+    @Override
+    public void close() {
+      workers.reversed().forEach(WorkerProcess::close);
+      Stream.ofNullable(broker).forEach(NatsServer::close);
+      sites.close();
+    }
   }
 }

@@ -1,23 +1,29 @@
 package io.kaiku.lab.bench;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.ChildJvm;
-import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.app.peer.CommandPeer;
-import io.kaiku.lab.bench.FirstEventRun.Times;
+import io.kaiku.lab.bench.compare.BenchCase;
+import io.kaiku.lab.bench.compare.BenchTrial;
+import io.kaiku.lab.bench.compare.Benchmark;
+import io.kaiku.lab.bench.compare.Figures;
+import io.kaiku.lab.bench.compare.Metric;
 import io.kaiku.lab.bench.compare.OptionChecks;
+import io.kaiku.lab.bench.libp2p.Baseline;
+import io.kaiku.lab.bench.libp2p.Contender;
+import io.kaiku.lab.bench.process.BenchDirectory;
+import io.kaiku.lab.bench.process.DelayProxy;
+import io.kaiku.lab.bench.process.WorkerClassPath;
 import io.kaiku.lab.bench.process.WorkerProcess;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import java.util.concurrent.Callable;
+import java.util.OptionalDouble;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** Measures the start-up time of a node, or a service's time to its first event. */
 @Command(
@@ -25,141 +31,159 @@ import picocli.CommandLine.Spec;
     description =
         "Start-up time of `kaiku node --json` until it reports that it is listening, measured from"
             + " the start of the JVM and from the start of the launcher.")
-final class StartupBenchmark implements Callable<Integer> {
+final class StartupBenchmark extends Benchmark {
   private static final List<String> NODE =
       List.of("node", "--listen", CommandPeer.LOOPBACK, "--json");
+  private static final BenchCase FROM_JVM = BenchCase.titled("from the start of the JVM");
+  private static final BenchCase FROM_LAUNCHER = BenchCase.titled("from the start of the launcher");
+  private static final Metric LISTENING = Metric.cost("millis", "ms");
+  private static final Metric BUS = Metric.cost("busMillis", "ms until the bus has started");
+  private static final Metric FIRST_EVENT =
+      Metric.cost("firstEventMillis", "ms until the first event");
 
-  @Option(
-      names = "--rounds",
-      paramLabel = "N",
-      defaultValue = "5",
-      description = "Rounds, 1 to 100 (default: ${DEFAULT-VALUE}).")
-  private int rounds;
+  /** Keeps the compilers of the other processes from taking the processors of the subscriber. */
+  private static final String QUICK_COMPILER = "-XX:TieredStopAtLevel=1";
 
-  @Option(
-      names = "--border",
-      description =
+  private final Supplier<Integer> rounds =
+      options.number("--rounds", 5, 1, OptionChecks.MAX_ROUNDS, "Rounds");
+  private final Supplier<Boolean> border =
+      options.flag(
+          "--border",
           "Instead, time a service with a ticket and an observer until its first event from another"
               + " data centre, through border nodes: on a plain JVM, and with the launcher's"
-              + " options and AOT cache.")
-  private boolean border;
-
-  @Option(
-      names = "--round-trip-ms",
-      paramLabel = "N",
-      defaultValue = "0",
-      description = "Round trip between the border nodes, 1 to 500.")
-  private int roundTripMs;
-
+              + " options and AOT cache");
+  private final Supplier<Integer> roundTripMs =
+      options.number("--round-trip-ms", 0, 0, 500, "Round trip between the border nodes");
   @Mixin private final Baseline baseline = new Baseline();
-  @Mixin private final OutputOptions outputOptions = new OutputOptions();
-  @Spec private CommandSpec spec = CommandSpec.create();
+
+  /** Starts a program, adds its times, and stops it. */
+  private interface Start {
+    void time(List<String> program, Figures figures) throws IOException;
+  }
 
   @Override
-  public Integer call() throws IOException {
-    OptionChecks.check(spec, "--rounds", rounds, 1, OptionChecks.MAX_ROUNDS);
-    OptionChecks.check(spec, "--round-trip-ms", roundTripMs, 0, 500);
-    OptionChecks.require(
-        spec, border == (roundTripMs > 0), "--border and --round-trip-ms need each other");
-    OptionChecks.require(spec, !border || !baseline.isSet(), "--border excludes --baseline");
-    if (border) {
-      measureService();
-    } else {
-      measureNode();
+  protected void run() throws IOException {
+    options.require(
+        border.get() == (roundTripMs.get() > 0), "--border and --round-trip-ms need each other");
+    options.require(!border.get() || !baseline.isSet(), "--border excludes --baseline");
+    if (border.get()) {
+      measureServices();
+      return;
     }
-    return ExitCode.OK;
-  }
-
-  /** Alternates the two JVMs, after one unmeasured start of each that warms the other processes. */
-  private void measureService() throws IOException {
-    List<Times> plain = new ArrayList<>();
-    List<Times> launched = new ArrayList<>();
-    try (var run = new FirstEventRun(roundTripMs)) {
-      run.start();
-      for (int round = 0; round <= rounds; round++) {
-        plain.add(run.measure(run.plainJvm()));
-        launched.add(run.measure(run.launcherJvm()));
-      }
-    }
-    var json = JsonFields.document().put("bench", "start").put("roundTripMs", roundTripMs);
-    var lines = new ArrayList<String>();
-    report("plain", plain.subList(1, plain.size()), json, lines);
-    report("launcher", launched.subList(1, launched.size()), json, lines);
-    print(json, lines);
-  }
-
-  private static void report(String jvm, List<Times> times, JsonFields json, List<String> lines) {
-    var bus = new SampleSeries(times.stream().map(Times::busMillis).toList());
-    var event = new SampleSeries(times.stream().map(Times::eventMillis).toList());
-    json.put(
-        jvm,
-        JsonFields.document()
-            .put("busMillis", Math.round(bus.median()))
-            .put("firstEventMillis", Math.round(event.median())));
-    lines.add(line(jvm + " JVM, bus started", bus));
-    lines.add(line(jvm + " JVM, first event", event));
-  }
-
-  private void measureNode() throws IOException {
     var current = new Contender(Contender.KAIKU, ChildJvm.command(List.of(), List.of()));
-    var builds =
-        measure(baseline.withCurrent(current, spec).stream().map(Contender::command).toList());
-    var json =
-        JsonFields.document()
-            .put("bench", "start")
-            .put("millis", Math.round(builds.getFirst().median()));
-    var lines = new ArrayList<>(List.of(line("from the start of the JVM", builds.getFirst())));
-    if (builds.size() > 1) {
-      json.put("millisOfBaseline", Math.round(builds.getLast().median()));
-      lines.add(line("the same for the baseline", builds.getLast()));
+    alternate(FROM_JVM, baseline.withCurrent(current, options), StartupBenchmark::timeNode);
+    String launcher = System.getProperty("kaiku.launcher");
+    if (launcher != null) {
+      alternate(
+          FROM_LAUNCHER,
+          List.of(new Contender(Contender.KAIKU, List.of(launcher))),
+          StartupBenchmark::timeNode);
     }
-    var launcher = System.getProperty("kaiku.launcher");
-    var launched = launcher == null ? null : measure(List.of(List.of(launcher))).getFirst();
-    if (launched != null) {
-      lines.add(line("from the start of the launcher", launched));
-    }
-    json.put("millisWithLauncher", launched == null ? null : Math.round(launched.median()));
-    print(json, lines);
   }
 
-  private void print(JsonFields json, List<String> lines) {
-    json.put("rounds", rounds).put("jdk", System.getProperty("java.runtime.version"));
-    outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
+  /** Starts the programs in alternating rounds, after one unmeasured start of each. */
+  private void alternate(BenchCase workload, List<Contender> programs, Start start)
+      throws IOException {
+    List<String> names = programs.stream().map(Contender::name).toList();
+    for (Contender program : programs) {
+      start.time(program.command(), new Figures());
+    }
+    compare(
+        workload,
+        names,
+        BenchTrial.Round.repeat(workload, rounds.get()),
+        name ->
+            (round, figures) -> start.time(programs.get(names.indexOf(name)).command(), figures));
+  }
+
+  private static void timeNode(List<String> program, Figures figures) throws IOException {
+    long startNanos = System.nanoTime();
+    try (var node = WorkerProcess.start(program, NODE)) {
+      figures.put(LISTENING, (System.nanoTime() - startNanos) / 1e6);
+      node.terminate();
+    }
   }
 
   /**
-   * Starts a node with each program in alternating rounds, after one unmeasured start, and returns
-   * each program's times in milliseconds.
+   * Times new subscribers in one of two {@link ClosedSites}, while a service in the other
+   * publishes.
    */
-  private List<SampleSeries> measure(List<List<String>> programs) throws IOException {
-    List<List<Double>> millis = new ArrayList<>();
-    for (var program : programs) {
-      millis(program);
-      millis.add(new ArrayList<>());
-    }
-    for (int round = 0; round < rounds; round++) {
-      for (int i = 0; i < programs.size(); i++) {
-        millis.get(i).add(millis(programs.get(i)));
+  private void measureServices() throws IOException {
+    try (var sites =
+        new ClosedSites(
+            DelayProxy.EmulatedLink.of(roundTripMs.get(), 0), BenchDirectory.create())) {
+      sites.startBorders(role -> List.of(QUICK_COMPILER));
+      List<String> plain =
+          concat(WorkerProcess.plainJava(), sites.serviceOptions(WorkerClassPath.kaiku(false)));
+      // The AOT cache of this JVM needs the same class path.
+      List<String> launched =
+          concat(ChildJvm.java(), sites.serviceOptions(System.getProperty("java.class.path")));
+      WorkerProcess publisher =
+          startService(concat(launched, List.of(QUICK_COMPILER)), sites, 0, "publisher");
+      try {
+        alternate(
+            FROM_JVM,
+            List.of(new Contender("plain", plain), new Contender("launcher", launched)),
+            (jvm, figures) -> timeSubscriber(jvm, sites, figures));
+      } finally {
+        publisher.close();
       }
     }
-    return millis.stream().map(SampleSeries::new).toList();
   }
 
-  private static double millis(List<String> program) throws IOException {
-    long start = System.nanoTime();
-    try (var node = WorkerProcess.start(program, NODE)) {
-      double millis = (System.nanoTime() - start) / 1e6;
-      node.terminate();
-      return millis;
+  private static void timeSubscriber(List<String> jvm, ClosedSites sites, Figures figures)
+      throws IOException {
+    long startMs = System.currentTimeMillis();
+    try (var subscriber = startService(jvm, sites, 1, "subscriber")) {
+      JsonNode report = subscriber.execute("report");
+      sites.requireCrossed(report, 0);
+      figures.put(BUS, (double) (report.path("startedMs").asLong() - startMs));
+      figures.put(FIRST_EVENT, (double) (report.path("receivedMs").asLong() - startMs));
     }
   }
 
-  private static String line(String label, SampleSeries samples) {
-    return String.format(
-        Locale.ROOT,
-        "%-30s  %,.0f ms   %s",
-        label,
-        samples.median(),
-        samples.values().stream().map(Math::round).toList());
+  private static WorkerProcess startService(
+      List<String> jvm, ClosedSites sites, int site, String role) throws IOException {
+    // A publisher would warn that it has no subscriber, and a subscriber that it is closing.
+    return WorkerProcess.startWorker(
+        concat(jvm, List.of("-Dkaiku.log=ERROR")),
+        "first-event",
+        List.of(sites.address(site), "dc" + site, role));
+  }
+
+  private static List<String> concat(List<String> first, List<String> second) {
+    return Stream.concat(first.stream(), second.stream()).toList();
+  }
+
+  @Override
+  protected void addConditions(JsonFields json) {
+    json.put("rounds", rounds.get());
+    if (border.get()) {
+      json.put("roundTripMs", roundTripMs.get());
+    }
+  }
+
+  @Override
+  protected void addResults(JsonFields json) {
+    if (border.get()) {
+      for (String jvm : table.systems(FROM_JVM)) {
+        json.put(
+            jvm,
+            JsonFields.document()
+                .put(BUS.name(), millis(FROM_JVM, BUS, jvm))
+                .put(FIRST_EVENT.name(), millis(FROM_JVM, FIRST_EVENT, jvm)));
+      }
+      return;
+    }
+    json.put("millis", millis(FROM_JVM, LISTENING, Contender.KAIKU));
+    if (baseline.isSet()) {
+      json.put("millisOfBaseline", millis(FROM_JVM, LISTENING, Contender.BASELINE));
+    }
+    json.put("millisWithLauncher", millis(FROM_LAUNCHER, LISTENING, Contender.KAIKU));
+  }
+
+  private @Nullable Long millis(BenchCase workload, Metric metric, String system) {
+    OptionalDouble median = table.row(workload, metric).median(system);
+    return median.isEmpty() ? null : Math.round(median.getAsDouble());
   }
 }

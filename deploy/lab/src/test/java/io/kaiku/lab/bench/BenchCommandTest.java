@@ -29,7 +29,7 @@ class BenchCommandTest {
         "gossip --against perl     | --against accepts go, rust, js, not perl",
         "quic --against js         | --against accepts go, rust, floor, not js",
         "bus --only throughput --against go     | --against accepts nats, pekko, zenoh, not go",
-        "bus --only rate           | --only must be throughput or latency, not rate",
+        "bus --only rate           | --only accepts throughput, latency, not rate",
         "bus --only throughput --bytes 128,15   | --bytes must be from 16 to 131072, not 15",
         "bus --only throughput --subscribers 17 | --subscribers must be from 1 to 16, not 17",
         "bus --seconds 0           | --seconds must be from 1 to 600, not 0",
@@ -38,7 +38,7 @@ class BenchCommandTest {
         "bus --border              | --border needs --round-trip-ms",
         "bus --only throughput --border --round-trip-ms 1 --against zenoh | only rival is nats",
         "bus --observer kamon      | --observer needs --only throughput",
-        "rpc --observer zipkin     | accepts kamon or opentelemetry",
+        "rpc --observer zipkin     | accepts kamon, opentelemetry, not zipkin",
         "rpc --observer kamon --against nats | omit --against",
         "rpc --border              | --border needs --round-trip-ms",
         "rpc --border --round-trip-ms 1 --against grpc | the only rival is nats",
@@ -53,7 +53,7 @@ class BenchCommandTest {
         "cluster --peers 20,2      | --peers must be from 3 to 1000, not 2",
         "cluster --jvms 11         | --jvms must be from 1 to 10, not 11",
         "cluster --rate 0          | --rate must be from 1 to 10000, not 0",
-        "request --transport udp        | --transport must be noise, tls or quic, not udp",
+        "request --transport udp        | --transport accepts noise, tls, quic, not udp",
         "''                        | specify a benchmark: all, noise, tls, quic, wan, many,"
             + " handshake"
       })

@@ -65,12 +65,12 @@ final class EventRecorder implements BusClient.Handler {
     }
   }
 
-  /** Returns the faults and latencies of a run that has ended after this many events. */
-  JsonFields report(long published) {
+  /** Adds the faults and latencies of a run that has ended after this many events. */
+  void report(long published, JsonFields report) {
     // Reading the position makes the writes of the handler visible to this thread.
-    var report = JsonFields.event("report").put("position", progress.position(index));
+
     long missedAtEnd = Math.max(0, published + 1 - progress.position(index));
-    return checkers.stream()
+    checkers.stream()
         .map(checker -> checker.faults(0))
         .reduce(new DeliveryFaults(missedAtEnd, 0, 0), DeliveryFaults::plus)
         .addTo(report)

@@ -1,6 +1,6 @@
 package io.kaiku.lab.bench.bus;
 
-import io.kaiku.app.cli.JsonFields;
+import io.kaiku.lab.bench.worker.WordReader;
 import io.kaiku.lab.bench.worker.WorkerLoop;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * A service of {@code kaiku bench start --border}. The publisher publishes until its stdin closes.
- * A subscriber is ready when it has its first event, and reports its times by the wall clock, which
+ * A subscriber is ready when it has its first event. It reports its times by the wall clock, which
  * the processes of one host share.
  */
 public final class FirstEventWorker {
@@ -18,35 +18,32 @@ public final class FirstEventWorker {
   private FirstEventWorker() {}
 
   /** Runs a worker. The arguments are the seed, the data centre, and the role. */
-  public static void main(String[] arguments) {
-    WorkerLoop.runAndExit(
-        () -> {
-          boolean isPublisher = arguments[2].equals("publisher");
-          var client =
-              new KaikuClient(arguments[0], arguments[1], BusClient.topicNames(1), isPublisher);
-          WorkerLoop.serve(
-              isPublisher ? publish(client) : awaitEvent(client),
-              words -> JsonFields.event("paths").put("onlyCircuits", client.hasOnlyCircuits()));
-          client.close();
-        });
-  }
-
-  private static JsonFields publish(KaikuClient client) {
-    var unused =
-        Executors.newSingleThreadScheduledExecutor()
-            .scheduleWithFixedDelay(
-                () -> client.publish(0, new byte[EVENT_BYTES]),
-                0,
-                INTERVAL_MS,
-                TimeUnit.MILLISECONDS);
-    return JsonFields.event("ready");
-  }
-
-  private static JsonFields awaitEvent(KaikuClient client) {
+  public static void serve(WordReader arguments) throws Exception {
+    String seed = arguments.text();
+    String dataCentre = arguments.text();
+    boolean isPublisher = arguments.text().equals("publisher");
+    var client = new KaikuClient(seed, dataCentre, BusClient.topicNames(1), isPublisher);
     long startedMs = System.currentTimeMillis();
-    var received = new CompletableFuture<Long>();
-    client.subscribe((payload, offset, size) -> received.complete(System.currentTimeMillis()));
-    long receivedMs = received.join();
-    return JsonFields.event("ready").put("startedMs", startedMs).put("receivedMs", receivedMs);
+    var receivedMs = new CompletableFuture<Long>();
+    if (isPublisher) {
+      var unused =
+          Executors.newSingleThreadScheduledExecutor()
+              .scheduleWithFixedDelay(
+                  () -> client.publish(0, new byte[EVENT_BYTES]),
+                  0,
+                  INTERVAL_MS,
+                  TimeUnit.MILLISECONDS);
+    } else {
+      client.subscribe((payload, offset, size) -> receivedMs.complete(System.currentTimeMillis()));
+      var unused = receivedMs.join();
+    }
+    WorkerLoop.serve(
+        "",
+        (command, words, response) ->
+            response
+                .put("startedMs", startedMs)
+                .put("receivedMs", receivedMs.join())
+                .put("onlyCircuits", client.hasOnlyCircuits()));
+    client.close();
   }
 }

@@ -1,6 +1,5 @@
 package io.kaiku.lab.bench.bus;
 
-import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.lab.bench.worker.CircuitCheck;
@@ -18,11 +17,7 @@ final class KaikuClient implements BusClient {
 
   /** Starts a bus. The seed is empty for the first one. */
   KaikuClient(String seed, String dataCentre, List<String> names, boolean isPublisher) {
-    var builder = EventBus.builder().listen(CommandPeer.LOOPBACK);
-    if (!dataCentre.isEmpty()) {
-      builder.dataCentre(dataCentre);
-    }
-    bus = ObserverSwitch.start(seed.isEmpty() ? builder : builder.seeds(seed), isPublisher);
+    bus = ObserverSwitch.start(seed, dataCentre, isPublisher);
     topics = names.stream().map(name -> bus.topic(name, Codec.bytes())).toList();
   }
 

@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench.bus;
 
+import io.kaiku.lab.bench.process.Parking;
 import io.kaiku.lab.bench.worker.EventContent;
 import io.kaiku.lab.bench.worker.Payload;
 import java.util.Arrays;
@@ -17,10 +18,10 @@ import java.util.stream.IntStream;
  */
 final class LoadGenerator {
   private static final long PROBE_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-  private static final long CREDIT_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+  private static final int CREDIT_POLL_MS = 1;
 
   /** How long the publisher waits for subscribers that make no progress. */
-  private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
+  private static final int STALL_TIMEOUT_S = 30;
 
   private final BusClient client;
   private final SharedProgress progress;
@@ -69,7 +70,7 @@ final class LoadGenerator {
   boolean probe() {
     long startNanos = System.nanoTime();
     while (progress.slowest() == 0) {
-      if (System.nanoTime() - startNanos > 2 * STALL_TIMEOUT_NANOS) {
+      if (System.nanoTime() - startNanos > TimeUnit.SECONDS.toNanos(2L * STALL_TIMEOUT_S)) {
         return false;
       }
       for (int stream = 0; stream < sequences.length; stream++) {
@@ -132,10 +133,7 @@ final class LoadGenerator {
   void pace(int perSecond, long count) {
     long startNanos = System.nanoTime();
     for (long i = 0; i < count && awaitCredit(); i++) {
-      long dueNanos = startNanos + i * TimeUnit.SECONDS.toNanos(1) / perSecond;
-      for (long now = System.nanoTime(); now - dueNanos < 0; now = System.nanoTime()) {
-        LockSupport.parkNanos(dueNanos - now);
-      }
+      Parking.untilDue(startNanos, i, perSecond);
       int stream = random.nextInt(sequences.length);
       byte[] payload = nextPayload(stream);
       Payload.setSentNanos(payload, System.nanoTime());
@@ -157,17 +155,10 @@ final class LoadGenerator {
 
   /** Waits until the slowest subscriber reaches a position or stalls, and returns its position. */
   private long awaitPosition(long wanted) {
-    long position = progress.slowest();
-    long movedNanos = System.nanoTime();
-    while (position < wanted && !stalled) {
-      LockSupport.parkNanos(CREDIT_POLL_NANOS);
-      long current = progress.slowest();
-      if (current != position) {
-        position = current;
-        movedNanos = System.nanoTime();
-      }
-      stalled = System.nanoTime() - movedNanos > STALL_TIMEOUT_NANOS;
-    }
+    long position =
+        Parking.whileAdvancing(
+            progress::slowest, stalled ? 0 : wanted, CREDIT_POLL_MS, STALL_TIMEOUT_S);
+    stalled |= position < wanted;
     return position;
   }
 }

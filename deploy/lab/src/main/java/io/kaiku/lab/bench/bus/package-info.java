@@ -1,7 +1,4 @@
-/**
- * The processes of {@code kaiku bench bus}: publishers and subscribers for Kaiku, NATS and Pekko,
- * and the NATS server.
- */
+/** The workloads of {@code kaiku bench bus}, and its publishers and subscribers for each system. */
 @NullMarked
 package io.kaiku.lab.bench.bus;
 

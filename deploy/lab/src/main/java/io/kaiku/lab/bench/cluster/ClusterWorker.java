@@ -1,10 +1,11 @@
 package io.kaiku.lab.bench.cluster;
 
 import io.kaiku.app.cli.JsonFields;
+import io.kaiku.lab.bench.process.Parking;
 import io.kaiku.lab.bench.worker.DeliveryFaults;
+import io.kaiku.lab.bench.worker.WordReader;
 import io.kaiku.lab.bench.worker.WorkerLoop;
 import io.kaiku.node.config.PekkoSettings;
-import java.lang.management.ManagementFactory;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
@@ -32,40 +33,33 @@ public final class ClusterWorker {
   }
 
   /** Runs a worker. The arguments are the numbers of members and of data centres in the cluster. */
-  public static void main(String[] arguments) {
-    WorkerLoop.runAndExit(
-        () -> {
-          var worker =
-              new ClusterWorker(Integer.parseInt(arguments[0]), Integer.parseInt(arguments[1]));
-          WorkerLoop.serve(
-              JsonFields.event("ready"),
-              words -> worker.execute(words.getFirst(), words.subList(1, words.size())));
-        });
+  public static void serve(WordReader arguments) throws Exception {
+    WorkerLoop.serve("", new ClusterWorker(arguments.integer(), arguments.integer())::execute);
   }
 
-  private JsonFields execute(String command, List<String> words) {
-    JsonFields response = JsonFields.event(command);
+  private void execute(String command, WordReader words, JsonFields response) {
     switch (command) {
       case "load-classes" -> new ClusterMember(system, 0, 1, "", "").close();
       case "seed" -> response.put("address", start(0, "").address());
-      case "start" ->
-          numbers(words.subList(1, words.size()))
-              .forEach(index -> start(index.intValue(), words.getFirst()));
+      case "start" -> {
+        String seed = words.text();
+        while (words.hasMore()) {
+          start(words.integer(), seed);
+        }
+      }
       case "subscribed" -> members.values().forEach(ClusterMember::awaitSubscription);
       case "publish" -> members.values().forEach(ClusterMember::publish);
-      case "run" -> run(Integer.parseInt(words.get(0)), Integer.parseInt(words.get(1)));
+      case "run" -> run(words.integer(), words.integer());
       case "await" ->
-          await(Integer.parseInt(words.getFirst()), numbers(words.subList(1, words.size())))
-              .addTo(response);
+          await(words.integer(), words.rest().stream().map(Long::valueOf).toList()).addTo(response);
       case "sample" ->
           response.put("members", members.values().stream().map(ClusterMember::sample).toList());
-      case "heap" -> response.put("heapBytes", liveHeapBytes());
+      case "heap" -> response.put("heapBytes", WorkerLoop.liveHeapBytes(1));
       case "watch" -> last().watch();
       case "census" ->
           response.put("reporting", last().reportingMembers()).put("responding", last().callAll());
-      default -> throw new IllegalArgumentException("unknown worker command '" + command + "'");
+      default -> throw WorkerLoop.unknown(command);
     }
-    return response;
   }
 
   private ClusterMember start(int index, String seed) {
@@ -84,11 +78,11 @@ public final class ClusterWorker {
     for (long turn = 0; turn < (long) seconds * eventsPerSecond; turn++) {
       ClusterMember publisher = members.get((int) (turn % size));
       if (publisher != null) {
-        parkUntil(startNanos + TimeUnit.SECONDS.toNanos(turn) / eventsPerSecond);
+        Parking.untilDue(startNanos, turn, eventsPerSecond);
         publisher.publish();
       }
     }
-    parkUntil(startNanos + TimeUnit.SECONDS.toNanos(seconds));
+    Parking.until(startNanos + TimeUnit.SECONDS.toNanos(seconds));
   }
 
   /** Waits until no event is missing or the time is up, and returns the faults of all members. */
@@ -96,29 +90,11 @@ public final class ClusterWorker {
     long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
     while (true) {
       DeliveryFaults faults =
-          members.values().stream()
-              .map(member -> member.faults(published))
-              .reduce(DeliveryFaults.NONE, DeliveryFaults::plus);
+          DeliveryFaults.sum(members.values().stream().map(member -> member.faults(published)));
       if (faults.missed() == 0 || System.nanoTime() - endNanos >= 0) {
         return faults;
       }
       LockSupport.parkNanos(POLL_NANOS);
     }
-  }
-
-  private static void parkUntil(long endNanos) {
-    while (endNanos - System.nanoTime() > 0) {
-      LockSupport.parkNanos(endNanos - System.nanoTime());
-    }
-  }
-
-  private static long liveHeapBytes() {
-    var memory = ManagementFactory.getMemoryMXBean();
-    memory.gc();
-    return memory.getHeapMemoryUsage().getUsed();
-  }
-
-  private static List<Long> numbers(List<String> words) {
-    return words.stream().map(Long::valueOf).toList();
   }
 }

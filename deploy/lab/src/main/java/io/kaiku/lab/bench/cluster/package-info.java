@@ -1,8 +1,4 @@
-/**
- * The processes of {@code kaiku bench cluster}, each of which runs many buses.
- *
- * <p><b>Internal.</b> Any release may change or remove these types.
- */
+/** The command {@code kaiku bench cluster}, and its workers, each of which runs many buses. */
 @NullMarked
 package io.kaiku.lab.bench.cluster;
 

@@ -7,8 +7,10 @@ import io.kaiku.harness.ChildProcess;
 import io.kaiku.lab.bench.process.ExternalTool;
 import io.kaiku.lab.bench.process.FreePorts;
 import io.kaiku.lab.bench.process.ToolCache;
+import io.kaiku.lab.bench.process.WorkerProcess;
 import io.kaiku.lab.bench.rival.NatsServer;
 import io.kaiku.lab.bench.rival.TlsCredentials;
+import io.kaiku.lab.bench.store.Setup;
 import java.io.File;
 import java.io.IOException;
 import java.io.StringReader;
@@ -27,8 +29,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** The NATS servers or Kafka brokers of one run. Clients and replicas connect with TLS. */
-public final class RivalCluster implements AutoCloseable {
-  public static final String KAFKA_VERSION = "4.4.0";
+final class RivalCluster implements AutoCloseable {
+  static final String KAFKA_VERSION = "4.4.0";
 
   private static final long START_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(5);
 
@@ -82,12 +84,8 @@ public final class RivalCluster implements AutoCloseable {
   private final List<ChildProcess> servers = new ArrayList<>();
   private final List<String> addresses = new ArrayList<>();
 
-  /** Builds or downloads a system's server, unless the user's cache has it. */
-  public static void install(DurableSystem system) throws IOException {
-    var unused = system == DurableSystem.NATS ? NatsServer.build() : kafkaJars();
-  }
-
-  private static Path kafkaJars() throws IOException {
+  /** Downloads Kafka unless the user's cache has it, and returns the directory of its jars. */
+  static Path kafkaJars() throws IOException {
     return ToolCache.get(
         "kafka",
         KAFKA_VERSION,
@@ -109,16 +107,13 @@ public final class RivalCluster implements AutoCloseable {
 
   /**
    * Starts the servers, each with a subdirectory for its data. They may still be electing a leader.
-   *
-   * @param java the command of a JVM
    */
-  public void start(Setup setup, TlsCredentials credentials, Path directory, List<String> java)
-      throws IOException {
+  void start(Setup setup, TlsCredentials credentials, Path directory) throws IOException {
     List<String> internal =
         Stream.generate(RivalCluster::freeAddress).limit(setup.copies()).toList();
     for (int index = 0; index < setup.copies(); index++) {
       Path data = directory.resolve("server" + index);
-      if (setup.system() == DurableSystem.NATS) {
+      if (setup.system().equals("nats")) {
         var server = new NatsServer(credentials, natsSettings(setup, index, internal, data));
         servers.add(server.child());
         addresses.add(server.url());
@@ -130,7 +125,6 @@ public final class RivalCluster implements AutoCloseable {
         }
         ExternalTool.run(
             kafka(
-                java,
                 List.of("-XX:TieredStopAtLevel=1"),
                 "kafka.tools.StorageTool",
                 "format",
@@ -142,13 +136,13 @@ public final class RivalCluster implements AutoCloseable {
             "use a JDK");
         servers.add(
             new ChildProcess(
-                    kafka(java, KAFKA_JVM, "kafka.Kafka", settings.toString())
+                    kafka(KAFKA_JVM, "kafka.Kafka", settings.toString())
                         .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                         .redirectError(ProcessBuilder.Redirect.INHERIT))
                 .killOnShutdown());
       }
     }
-    for (int index = 0; setup.system() == DurableSystem.KAFKA && index < setup.copies(); index++) {
+    for (int index = 0; setup.system().equals("kafka") && index < setup.copies(); index++) {
       awaitListening(servers.get(index), addresses.get(index));
     }
   }
@@ -221,9 +215,8 @@ public final class RivalCluster implements AutoCloseable {
     return settings;
   }
 
-  private static ProcessBuilder kafka(List<String> java, List<String> options, String... program)
-      throws IOException {
-    var command = new ArrayList<>(java);
+  private static ProcessBuilder kafka(List<String> options, String... program) throws IOException {
+    var command = new ArrayList<>(WorkerProcess.plainJava());
     command.addAll(options);
     command.addAll(
         List.of(
@@ -235,12 +228,12 @@ public final class RivalCluster implements AutoCloseable {
   }
 
   /** Returns the addresses for clients. */
-  public List<String> addresses() {
+  List<String> addresses() {
     return List.copyOf(addresses);
   }
 
   /** Returns the CPU time that all servers have used so far, in seconds. */
-  public double cpuSeconds() {
+  double cpuSeconds() {
     return servers.stream().mapToDouble(ChildProcess::cpuSeconds).sum();
   }
 

@@ -1,4 +1,4 @@
-/** The workers of {@code kaiku bench durable}, and the servers of its rivals. */
+/** The commands {@code kaiku bench durable} and {@code table}, and the servers that they start. */
 @NullMarked
 package io.kaiku.lab.bench.durable;
 

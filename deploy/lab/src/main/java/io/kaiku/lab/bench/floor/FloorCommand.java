@@ -1,7 +1,6 @@
 package io.kaiku.lab.bench.floor;
 
 import io.kaiku.app.cli.ExitCode;
-import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.cli.OutputOptions;
 import io.kaiku.kernel.id.Identity;
 import io.kaiku.kernel.id.KeyType;
@@ -78,13 +77,13 @@ public final class FloorCommand implements Callable<Integer> {
     var listening = listen();
     int port = ((InetSocketAddress) listening.localAddress()).getPort();
     WorkerLoop.serve(
-        JsonFields.event("ready").put("address", port),
-        words -> {
-          var transfer = TransferBenchmarkHandler.client(Long.parseLong(words.get(2)));
-          var connection = connect(loopback(Integer.parseInt(words.get(1))), transfer);
-          long nanos = transfer.nanos().join();
+        Integer.toString(port),
+        (command, words, response) -> {
+          InetSocketAddress server = loopback(words.integer());
+          var transfer = TransferBenchmarkHandler.client(words.number());
+          var connection = connect(server, transfer);
+          response.put("nanos", transfer.nanos().join());
           connection.close().sync();
-          return JsonFields.event("took").put("nanos", nanos);
         });
     loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).sync();
     return ExitCode.OK;

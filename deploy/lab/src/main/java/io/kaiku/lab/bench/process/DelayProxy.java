@@ -13,9 +13,9 @@ import java.util.Deque;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +44,13 @@ public final class DelayProxy {
    * @param megabits the highest rate of each direction of a connection, or 0 for any
    * @param bytes counts the bytes of both directions
    */
-  public record EmulatedLink(long delayNanos, int megabits, LongAdder bytes) {}
+  public record EmulatedLink(long delayNanos, int megabits, LongAdder bytes) {
+    /** Returns a link that has counted no bytes yet. */
+    public static EmulatedLink of(int roundTripMs, int megabits) {
+      return new EmulatedLink(
+          TimeUnit.MILLISECONDS.toNanos(roundTripMs) / 2, megabits, new LongAdder());
+    }
+  }
 
   /**
    * A chunk and the time at which to forward it.
@@ -58,8 +64,8 @@ public final class DelayProxy {
    * Starts a proxy for a multiaddr, a URL or a bare port, and returns the same address with the
    * proxy's port.
    */
-  public static String start(String address, long delayNanos) throws IOException {
-    return start(address, new EmulatedLink(delayNanos, 0, new LongAdder()));
+  public static String start(String address, int roundTripMs) throws IOException {
+    return start(address, EmulatedLink.of(roundTripMs, 0));
   }
 
   /** Starts a proxy that may also limit the rate, and counts the bytes. */
@@ -119,7 +125,7 @@ public final class DelayProxy {
         if (link.megabits > 0) {
           long lateNanos = Math.max(0, System.nanoTime() - BURST_NANOS - freeNanos);
           freeNanos += lateNanos + size * 8_000L / link.megabits;
-          awaitTime(freeNanos);
+          Parking.until(freeNanos);
         }
         boolean isFull = block.remaining() < MIN_READ_BYTES;
         queue.put(
@@ -141,7 +147,7 @@ public final class DelayProxy {
     try {
       while (true) {
         Delayed next = queue.take();
-        awaitTime(next.atNanos);
+        Parking.until(next.atNanos);
         if (next.bytes == null) {
           to.shutdownOutput();
           return true;
@@ -159,12 +165,6 @@ public final class DelayProxy {
   private static ByteBuffer newBlock() {
     ByteBuffer free = FREE_BLOCKS.poll();
     return free == null ? ByteBuffer.allocateDirect(BLOCK_BYTES) : free;
-  }
-
-  private static void awaitTime(long atNanos) {
-    for (long left = atNanos - System.nanoTime(); left > 0; left = atNanos - System.nanoTime()) {
-      LockSupport.parkNanos(left);
-    }
   }
 
   private static void close(SocketChannel first, SocketChannel second) {

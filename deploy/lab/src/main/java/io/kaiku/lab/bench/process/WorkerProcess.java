@@ -16,6 +16,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +26,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WorkerProcess implements AutoCloseable {
   private static final JsonMapper JSON = new JsonMapper();
+
+  /** The name of the main class. A class literal would create a cycle of packages. */
+  private static final String WORKER_MAIN = "io.kaiku.lab.bench.BenchWorker";
+
   private static final long READY_TIMEOUT_S = 60;
   private static final long RESPONSE_TIMEOUT_S = 900;
   private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(10);
@@ -55,6 +61,25 @@ public final class WorkerProcess implements AutoCloseable {
     }
   }
 
+  /**
+   * Starts a worker, and waits until it is ready.
+   *
+   * @param jvm the command of a JVM, including its class path
+   * @param kind selects the worker, which defines the arguments
+   */
+  public static WorkerProcess startWorker(List<String> jvm, String kind, List<?> arguments)
+      throws IOException {
+    return start(
+        jvm,
+        Stream.concat(Stream.of(WORKER_MAIN, kind), arguments.stream().map(String::valueOf))
+            .toList());
+  }
+
+  /** Returns the CPU time that some processes have used so far, in seconds. */
+  public static double cpuSecondsOf(List<WorkerProcess> processes) {
+    return processes.stream().mapToDouble(WorkerProcess::cpuSeconds).sum();
+  }
+
   /** Returns the command of a JVM with its default options, as an application would start it. */
   public static List<String> plainJava() {
     return Jvm.command(List.of("-XX:+ExitOnOutOfMemoryError"));
@@ -65,16 +90,21 @@ public final class WorkerProcess implements AutoCloseable {
     return ready;
   }
 
+  /** Returns the address that the process has reported when it became ready. */
+  public String address() {
+    return ready.path("address").asText();
+  }
+
   /** Sends a command and waits for the response. */
-  public JsonNode execute(String line) {
-    send(line);
+  public JsonNode execute(Object... words) {
+    send(words);
     return receive();
   }
 
   /** Sends a command. */
-  public void send(String line) {
+  public void send(Object... words) {
     try {
-      child.send(line);
+      child.send(Stream.of(words).map(String::valueOf).collect(Collectors.joining(" ")));
     } catch (IOException e) {
       throw exitedEarly(e);
     }

@@ -1,6 +1,5 @@
 package io.kaiku.lab.bench.rpc;
 
-import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.lab.bench.worker.CircuitCheck;
 import io.kaiku.lab.bench.worker.ObserverSwitch;
@@ -18,11 +17,7 @@ final class KaikuEcho implements EchoService {
 
   /** Starts a bus. The seed and the data centre may be empty. */
   KaikuEcho(String seed, String dataCentre, boolean isClient) {
-    var builder = EventBus.builder().listen(CommandPeer.LOOPBACK);
-    if (!dataCentre.isEmpty()) {
-      builder.dataCentre(dataCentre);
-    }
-    bus = ObserverSwitch.start(seed.isEmpty() ? builder : builder.seeds(seed), isClient);
+    bus = ObserverSwitch.start(seed, dataCentre, isClient);
     subject = bus.requests(NAME, Codec.bytes(), Codec.bytes());
   }
 

@@ -3,6 +3,9 @@ package io.kaiku.lab.bench.worker;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.app.cli.JsonFields;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /** The numbers of events that subscribers did not receive once and in order. */
 public record DeliveryFaults(long missed, long duplicated, long reordered) {
@@ -14,6 +17,16 @@ public record DeliveryFaults(long missed, long duplicated, long reordered) {
         json.required("missed").asLong(),
         json.required("duplicated").asLong(),
         json.required("reordered").asLong());
+  }
+
+  public static DeliveryFaults sum(Stream<DeliveryFaults> all) {
+    return all.reduce(NONE, DeliveryFaults::plus);
+  }
+
+  /** Returns the counts by their names in JSON. */
+  public Map<String, Long> byName() {
+    return new TreeMap<>(
+        Map.of("missed", missed, "duplicated", duplicated, "reordered", reordered));
   }
 
   public JsonFields addTo(JsonFields json) {

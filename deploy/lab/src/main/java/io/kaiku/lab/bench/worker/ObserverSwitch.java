@@ -1,10 +1,10 @@
 package io.kaiku.lab.bench.worker;
 
 import com.typesafe.config.ConfigFactory;
+import io.kaiku.app.peer.CommandPeer;
 import io.kaiku.streams.Peer;
 import io.kaiku.streams.Registration;
 import io.kaiku.streams.bus.EventBus;
-import io.kaiku.streams.bus.EventBusBuilder;
 import io.kaiku.streams.observe.BusObserver;
 import io.kaiku.streams.observe.KamonObserver;
 import io.kaiku.streams.observe.OpenTelemetryObserver;
@@ -54,9 +54,16 @@ public final class ObserverSwitch {
 
   /**
    * Starts the bus of a worker, and the switching if it has an observer. Only a sender begins
-   * traces.
+   * traces. The seed and the data centre may be empty.
    */
-  public static EventBus start(EventBusBuilder builder, boolean isSender) {
+  public static EventBus start(String seed, String dataCentre, boolean isSender) {
+    var builder = EventBus.builder().listen(CommandPeer.LOOPBACK);
+    if (!dataCentre.isEmpty()) {
+      builder.dataCentre(dataCentre);
+    }
+    if (!seed.isEmpty()) {
+      builder.seeds(seed);
+    }
     if (System.getProperty(PROPERTY) == null) {
       return builder.startBlocking();
     }

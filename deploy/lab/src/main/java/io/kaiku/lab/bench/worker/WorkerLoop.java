@@ -1,14 +1,10 @@
 package io.kaiku.lab.bench.worker;
 
-import io.kaiku.app.cli.CommandException;
-import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
-import io.kaiku.app.cli.Logging;
-import io.kaiku.kernel.error.Causes;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
 
 /**
  * The main loop of a benchmark's child process. It reports that it is ready, executes one command
@@ -17,41 +13,44 @@ import java.util.List;
 public final class WorkerLoop {
   private WorkerLoop() {}
 
-  /** Executes the words of a line, and returns the response. */
+  /** Executes a command, and adds its results to the response. */
   public interface Commands {
-    JsonFields execute(List<String> words) throws Exception;
+    void execute(String command, WordReader words, JsonFields response) throws Exception;
   }
 
-  /** Starts a worker, and calls {@link #serve}. */
-  public interface Program {
-    void run() throws Exception;
-  }
-
-  /** Runs a program as this process, and reports its failure to the parent. */
-  public static void runAndExit(Program program) {
-    Logging.initialize();
-    int exitCode = ExitCode.OK;
-    try {
-      program.run();
-    } catch (Exception e) {
-      String message = e instanceof CommandException ? Causes.describe(e) : e.toString();
-      respond(JsonFields.event("error").put("message", message));
-      exitCode = ExitCode.FAILED;
-    }
-    System.exit(exitCode);
-  }
-
-  /** Returns when stdin closes. */
-  public static void serve(JsonFields ready, Commands commands) throws Exception {
-    respond(ready);
+  /**
+   * Returns when stdin closes.
+   *
+   * @param address where other workers reach this one, or an empty string
+   */
+  public static void serve(String address, Commands commands) throws Exception {
+    respond(JsonFields.event("ready").put("address", address));
     try (var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-        respond(commands.execute(List.of(line.split(" "))));
+        var words = new WordReader(line.split(" ", -1));
+        String command = words.text();
+        var response = JsonFields.event(command);
+        commands.execute(command, words, response);
+        respond(response);
       }
     }
   }
 
-  private static void respond(JsonFields response) {
+  /** Writes a line to the parent. */
+  public static void respond(JsonFields response) {
     System.out.println(response.json());
+  }
+
+  public static IllegalArgumentException unknown(String command) {
+    return new IllegalArgumentException("unknown worker command '" + command + "'");
+  }
+
+  /** Returns the used heap after some garbage collections. */
+  public static long liveHeapBytes(int collections) {
+    var memory = ManagementFactory.getMemoryMXBean();
+    for (int i = 0; i < collections; i++) {
+      memory.gc();
+    }
+    return memory.getHeapMemoryUsage().getUsed();
   }
 }

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.lab.bench.cluster;
+
+import org.jspecify.annotations.NullMarked;

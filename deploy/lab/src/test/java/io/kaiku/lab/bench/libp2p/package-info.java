@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.lab.bench.libp2p;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kaiku.lab.bench.store;
+
+import org.jspecify.annotations.NullMarked;
