@@ -47,6 +47,7 @@ class LabCommandsTest {
             "--json",
             "--baseline=" + directory)) {
       var result = new JsonMapper().readTree(bench.output());
+      assertThat(result.path("bench").asText()).isEqualTo("noise");
       assertThat(result.at("/contenders/kaiku/gbps/rounds")).hasSize(3);
       assertThat(result.at("/contenders/baseline/gbps/rounds")).hasSize(3);
       assertThat(result.path("gbps")).isEqualTo(result.at("/contenders/kaiku/gbps/median"));

@@ -2,6 +2,8 @@ package io.kaiku.lab;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.ChildJvm;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -27,6 +29,15 @@ public final class LabProcess implements AutoCloseable {
               .start();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
+    }
+  }
+
+  /**
+   * Runs a command whose words are separated by spaces, and returns its {@link #output} as JSON.
+   */
+  public static JsonNode json(Path directory, String command) throws IOException {
+    try (var process = new LabProcess(directory, command.split(" "))) {
+      return new JsonMapper().readTree(process.output());
     }
   }
 

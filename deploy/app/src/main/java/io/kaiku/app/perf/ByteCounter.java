@@ -2,21 +2,15 @@ package io.kaiku.app.perf;
 
 import io.kaiku.kernel.bytes.Bytes;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Flow;
 
-/** A subscriber with unbounded demand that counts and discards bytes. */
-final class ByteCounter implements Flow.Subscriber<Bytes> {
+/** A subscriber that counts and discards bytes. */
+final class ByteCounter implements EagerSubscriber<Bytes> {
   private final CompletableFuture<Long> total = new CompletableFuture<>();
   private long bytes;
 
   /** Completes with the number of bytes received when the remote peer closes its side. */
   CompletableFuture<Long> total() {
     return total;
-  }
-
-  @Override
-  public void onSubscribe(Flow.Subscription subscription) {
-    subscription.request(Long.MAX_VALUE);
   }
 
   @Override

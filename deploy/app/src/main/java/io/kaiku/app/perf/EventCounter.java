@@ -2,12 +2,11 @@ package io.kaiku.app.perf;
 
 import io.kaiku.streams.topic.Received;
 import io.kaiku.streams.topic.TopicMessage;
-import java.util.concurrent.Flow;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
-/** A subscriber with unbounded demand that counts and discards events. */
-public final class EventCounter implements Flow.Subscriber<Received> {
+/** A subscriber that counts and discards events. */
+public final class EventCounter implements EagerSubscriber<Received> {
   private static final long TIMEOUT_S = 60;
 
   private final Semaphore events = new Semaphore(0);
@@ -33,20 +32,9 @@ public final class EventCounter implements Flow.Subscriber<Received> {
   }
 
   @Override
-  public void onSubscribe(Flow.Subscription subscription) {
-    subscription.request(Long.MAX_VALUE);
-  }
-
-  @Override
   public void onNext(Received received) {
     if (received instanceof TopicMessage) {
       add();
     }
   }
-
-  @Override
-  public void onError(Throwable cause) {}
-
-  @Override
-  public void onComplete() {}
 }

@@ -1,6 +1,5 @@
 package io.kaiku.lab.bench;
 
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.lab.bench.bus.BusOptions;
 import io.kaiku.lab.bench.bus.BusWorkload;
@@ -39,23 +38,21 @@ final class BusBenchmark extends RepeatedBenchmark {
   private static final int MAX_BYTES = 128 << 10;
 
   private final Supplier<List<String>> against =
-      options.choices(
-          "--against",
-          "",
-          List.of("nats", "pekko", "zenoh"),
-          "Also measure these systems, with TLS. On first use, NATS is built with Go, and Zenoh"
-              + " with Cargo");
+      options
+          .choices("--against", "", List.of("nats", "pekko", "zenoh"))
+          .help(
+              "Also measure these systems, with TLS. On first use, NATS is built with Go, and Zenoh"
+                  + " with Cargo");
   private final Supplier<List<Integer>> sizes =
-      options.numbers(
-          "--bytes", "128,1024,16384", Payload.MIN_BYTES, MAX_BYTES, "Event sizes for throughput");
+      options
+          .numbers("--bytes", "128,1024,16384", Payload.MIN_BYTES, MAX_BYTES)
+          .help("Event sizes for throughput");
   private final Supplier<List<Integer>> subscriberCounts =
-      options.numbers("--subscribers", "1,4", 1, 16, "Numbers of subscribers");
+      options.numbers("--subscribers", "1,4", 1, 16).help("Numbers of subscribers");
   private final Supplier<String> only =
-      options.choice(
-          "--only",
-          "",
-          List.of("throughput", "latency"),
-          "Measure only throughput, or only the latency of events of 128 bytes");
+      options
+          .choice("--only", "", List.of("throughput", "latency"))
+          .help("Measure only throughput, or only the latency of events of 128 bytes");
   private final BusOptions bus = options.include(new BusOptions());
   private final ObserverOption observer = options.include(new ObserverOption());
 
@@ -129,23 +126,14 @@ final class BusBenchmark extends RepeatedBenchmark {
   }
 
   @Override
-  protected void addConditions(JsonFields json) throws IOException {
-    super.addConditions(json);
-    json.put("seconds", bus.seconds.get())
-        .put("warmUpSeconds", bus.warmUpS.get())
-        .putAll(new JsonMapper().valueToTree(bus.traffic()))
-        .put("linkMbit", bus.linkMegabits.get())
-        .put("compressed", bus.compressed.get())
-        .put("content", bus.content().label())
-        .put("windowMiB", bus.windowMiB())
-        .put("subscriberHeapMiB", bus.subscriberHeapMiB())
-        .put("optionalLibraries", bus.optionalLibraries.get())
-        .put("jvmOptions", bus.jvmOptions.get());
+  protected void addConditions(Map<String, Object> conditions) throws IOException {
+    super.addConditions(conditions);
+    conditions.put("content", bus.content().label());
     if (against.get().contains("nats")) {
-      json.put("natsServer", NatsServer.VERSION);
+      conditions.put("natsServer", NatsServer.VERSION);
     }
     if (against.get().contains("zenoh")) {
-      json.put("zenoh", ZenohWorker.VERSION);
+      conditions.put("zenoh", ZenohWorker.VERSION);
     }
   }
 

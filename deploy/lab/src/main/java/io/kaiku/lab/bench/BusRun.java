@@ -139,7 +139,7 @@ final class BusRun implements BenchTrial {
     }
     int timedEvents =
         workload.kind() == BusWorkload.Kind.LATENCY ? traffic.rate() * options.seconds.get() : 0;
-    var heap = List.of("-Xmx" + options.subscriberHeapMiB() + "m");
+    var heap = List.of("-Xmx" + options.subscriberHeapMiB.get() + "m");
     for (int i = 0; i < workload.subscribers(); i++) {
       startWorker(
               "subscriber" + (i + 1),

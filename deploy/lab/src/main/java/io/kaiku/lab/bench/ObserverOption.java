@@ -12,12 +12,10 @@ final class ObserverOption extends BenchOptions {
   static final Metric PERCENT = Metric.rate("observedPercent", "% kept");
 
   private final Supplier<String> library =
-      choice(
-          "--observer",
-          "",
-          List.of("kamon", "opentelemetry"),
-          "Switch an observer on and off in turn, and report how much of the rate is kept while it"
-              + " is on");
+      choice("--observer", "", List.of("kamon", "opentelemetry"))
+          .help(
+              "Switch an observer on and off in turn, and report how much of the rate is kept while"
+                  + " it is on");
 
   boolean isSet() {
     return !library.get().isEmpty();

@@ -39,27 +39,23 @@ final class RpcBenchmark extends RepeatedBenchmark {
   private static final String UNKEYED = "unkeyed";
 
   private final Supplier<List<String>> against =
-      options.choices(
-          "--against",
-          "",
-          List.of("nats", "grpc", "pekko"),
-          "Also measure these systems, with TLS. NATS is built with Go on first use");
+      options
+          .choices("--against", "", List.of("nats", "grpc", "pekko"))
+          .help("Also measure these systems, with TLS. NATS is built with Go on first use");
   private final Supplier<Integer> bytes =
-      options.number("--bytes", 128, Long.BYTES, 128 << 10, "Size of requests and responses");
+      options.number("--bytes", 128, Long.BYTES, 128 << 10).help("Size of requests and responses");
   private final Supplier<List<Integer>> inFlight =
-      options.numbers(
-          "--in-flight",
-          "",
-          1,
-          16_384,
-          "Numbers of concurrent calls: by default 64,1, or 12000,1 with --border");
+      options
+          .numbers("--in-flight", "", 1, 16_384)
+          .help("Numbers of concurrent calls: by default 64,1, or 12000,1 with --border");
   private final Supplier<Integer> seconds =
-      options.seconds("--seconds", 30, 1, 600, "Duration of each measurement");
+      options.seconds("--seconds", 30, 1, 600).help("Duration of each measurement");
   private final Supplier<Integer> warmUpS =
-      options.seconds("--warm-up", 30, 0, 600, "Warm-up of each system");
+      options.seconds("--warm-up", 30, 0, 600).help("Warm-up of each system");
   private final Supplier<Integer> roundTripMs =
-      options.number(
-          "--round-trip-ms", 0, 0, 500, "Round trip that a proxy adds to the client's connection");
+      options
+          .number("--round-trip-ms", 0, 0, 500)
+          .help("Round trip that a proxy adds to the client's connection");
   private final Supplier<Boolean> border =
       options.flag(
           "--border",
@@ -67,13 +63,11 @@ final class RpcBenchmark extends RepeatedBenchmark {
               + " of two data centres, with --round-trip-ms between these. Kaiku then has tickets"
               + " and an observer");
   private final Supplier<Integer> entities =
-      options.number(
-          "--entities",
-          0,
-          0,
-          100_000,
-          "Call this many entities on three replicas in turn, and then the same replicas without"
-              + " keys. The only rival is pekko, with Cluster Sharding");
+      options
+          .number("--entities", 0, 0, 100_000)
+          .help(
+              "Call this many entities on three replicas in turn, and then the same replicas"
+                  + " without keys. The only rival is pekko, with Cluster Sharding");
   private final ObserverOption observer = options.include(new ObserverOption());
 
   private record Calls(int inFlight) implements BenchCase {
@@ -132,17 +126,6 @@ final class RpcBenchmark extends RepeatedBenchmark {
   @Override
   protected boolean survivesFailures() {
     return false;
-  }
-
-  @Override
-  protected void addConditions(JsonFields json) throws IOException {
-    super.addConditions(json);
-    json.put("seconds", seconds.get())
-        .put("warmUpSeconds", warmUpS.get())
-        .put("bytes", bytes.get())
-        .put("roundTripMs", roundTripMs.get())
-        .put("border", border.get())
-        .put("entities", entities.get());
   }
 
   @Override

@@ -45,7 +45,7 @@ final class StartupBenchmark extends Benchmark {
   private static final String QUICK_COMPILER = "-XX:TieredStopAtLevel=1";
 
   private final Supplier<Integer> rounds =
-      options.number("--rounds", 5, 1, OptionChecks.MAX_ROUNDS, "Rounds");
+      options.number("--rounds", 5, 1, OptionChecks.MAX_ROUNDS).help("Rounds");
   private final Supplier<Boolean> border =
       options.flag(
           "--border",
@@ -53,7 +53,7 @@ final class StartupBenchmark extends Benchmark {
               + " data centre, through border nodes: on a plain JVM, and with the launcher's"
               + " options and AOT cache");
   private final Supplier<Integer> roundTripMs =
-      options.number("--round-trip-ms", 0, 0, 500, "Round trip between the border nodes");
+      options.number("--round-trip-ms", 0, 0, 500).help("Round trip between the border nodes");
   @Mixin private final Baseline baseline = new Baseline();
 
   /** Starts a program, adds its times, and stops it. */
@@ -153,14 +153,6 @@ final class StartupBenchmark extends Benchmark {
 
   private static List<String> concat(List<String> first, List<String> second) {
     return Stream.concat(first.stream(), second.stream()).toList();
-  }
-
-  @Override
-  protected void addConditions(JsonFields json) {
-    json.put("rounds", rounds.get());
-    if (border.get()) {
-      json.put("roundTripMs", roundTripMs.get());
-    }
   }
 
   @Override

@@ -43,6 +43,7 @@ class BenchCommandTest {
         "rpc --border              | --border needs --round-trip-ms",
         "rpc --border --round-trip-ms 1 --against grpc | the only rival is nats",
         "durable --against pekko   | --against accepts nats, kafka, not pekko",
+        "durable --only ,          | --only needs a value",
         "durable --copies 2        | --copies accepts 1, 3, not 2",
         "durable --only replay     | --only accepts throughput, latency, catch-up, concurrent,"
             + " restart",

@@ -3,7 +3,6 @@ package io.kaiku.lab.bench;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.lab.LabProcess;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,14 +16,12 @@ class StartupBenchmarkTest {
   @Test
   void bothJvmsReceiveAnEventThroughBorderNodes(@TempDir Path directory) throws IOException {
     String command = "bench start --border --round-trip-ms 80 --rounds 1 --json";
-    try (var bench = new LabProcess(directory, command.split(" "))) {
-      JsonNode result = new JsonMapper().readTree(bench.output());
+    JsonNode result = LabProcess.json(directory, command);
 
-      for (String jvm : List.of("plain", "launcher")) {
-        assertThat(result.path(jvm).fieldNames())
-            .toIterable()
-            .containsExactly("busMillis", "firstEventMillis");
-      }
+    for (String jvm : List.of("plain", "launcher")) {
+      assertThat(result.path(jvm).fieldNames())
+          .toIterable()
+          .containsExactly("busMillis", "firstEventMillis");
     }
   }
 }

@@ -38,17 +38,17 @@ public final class ClusterBenchmark extends Benchmark {
   private static final int MIN_WATCH_WARM_UP_S = 5;
 
   private final Supplier<List<Integer>> peers =
-      options.numbers("--peers", "20,60,200", 3, 1_000, "Sizes of the clusters");
+      options.numbers("--peers", "20,60,200", 3, 1_000).help("Sizes of the clusters");
   private final Supplier<Integer> dataCentres =
-      options.number("--data-centres", 5, 1, 32, "Number of data centres");
+      options.number("--data-centres", 5, 1, 32).help("Number of data centres");
   private final Supplier<Integer> jvms =
-      options.number("--jvms", 2, 1, 10, "Number of processes that share the buses");
+      options.number("--jvms", 2, 1, 10).help("Number of processes that share the buses");
   private final Supplier<Integer> rate =
-      options.number("--rate", 10, 1, 10_000, "Events per second of all buses together");
+      options.number("--rate", 10, 1, 10_000).help("Events per second of all buses together");
   private final Supplier<Integer> seconds =
-      options.seconds("--seconds", 30, 1, 600, "Duration of each of the three phases");
+      options.seconds("--seconds", 30, 1, 600).help("Duration of each of the three phases");
   private final Supplier<Integer> warmUpS =
-      options.seconds("--warm-up", 30, 0, 600, "Pause between the join and the first phase");
+      options.seconds("--warm-up", 30, 0, 600).help("Pause between the join and the first phase");
   private final Supplier<List<String>> jvmOptions =
       options.jvmOptions("An option for the JVMs that run the buses. Repeatable");
   private final List<JsonFields> clusters = new ArrayList<>();
@@ -75,15 +75,6 @@ public final class ClusterBenchmark extends Benchmark {
     for (int size : peers.get()) {
       compare(WHOLE, List.of(size + " peers"), rounds, name -> new Run(name, size));
     }
-  }
-
-  @Override
-  protected void addConditions(JsonFields json) {
-    json.put("dataCentres", dataCentres.get())
-        .put("jvms", jvms.get())
-        .put("eventsPerSecond", rate.get())
-        .put("seconds", seconds.get())
-        .put("warmUpSeconds", warmUpS.get());
   }
 
   @Override

@@ -1,6 +1,5 @@
 package io.kaiku.lab.bench.compare;
 
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.app.cli.CommandException;
 import io.kaiku.app.cli.ExitCode;
 import io.kaiku.app.cli.JsonFields;
@@ -27,10 +26,13 @@ import picocli.CommandLine.Spec;
  * failure.
  */
 public abstract class Benchmark implements Callable<Integer> {
+  /** The values of conditions that the text output omits. */
+  private static final List<Object> UNSET = List.of(false, 0, "", List.of());
+
   protected final BenchOptions options = new BenchOptions();
   protected final ResultTable table = new ResultTable();
   @Mixin private final OutputOptions outputOptions = new OutputOptions();
-  private String name = "";
+  private CommandSpec command = CommandSpec.create();
 
   /** Creates the trial of a system. */
   protected interface Starter {
@@ -43,15 +45,15 @@ public abstract class Benchmark implements Callable<Integer> {
 
   @Spec
   final void addOptionsTo(CommandSpec spec) {
-    name = spec.name();
+    command = spec;
     options.addTo(spec);
   }
 
   /** Checks the options against each other, and fills the table. */
   protected abstract void run() throws IOException, GeneralSecurityException;
 
-  /** Adds what the figures depend on. The text output shows it above the table. */
-  protected abstract void addConditions(JsonFields json) throws IOException;
+  /** Adds what the figures depend on besides the options. */
+  protected void addConditions(Map<String, Object> conditions) throws IOException {}
 
   /** Adds the results in the form that the manual describes for this benchmark. */
   protected abstract void addResults(JsonFields json);
@@ -73,17 +75,17 @@ public abstract class Benchmark implements Callable<Integer> {
   @Override
   public final Integer call() throws IOException, GeneralSecurityException {
     boolean isComplete = measure().failures().isEmpty();
-    var json = JsonFields.document().put("bench", name);
-    addConditions(json);
-    json.put("jdk", System.getProperty("java.runtime.version"));
+    Map<String, Object> conditions = new LinkedHashMap<>(Map.of("bench", command.name()));
+    options.report(conditions);
+    addConditions(conditions);
+    conditions.put("jdk", System.getProperty("java.runtime.version"));
+    var json = JsonFields.document();
+    conditions.forEach(json::put);
+    addResults(json);
+    conditions.values().removeAll(UNSET);
     var lines = new ArrayList<>(table.lines());
     lines.addFirst(
-        new JsonMapper()
-            .readTree(json.json())
-            .propertyStream()
-            .map(field -> field.getKey() + ": " + field.getValue().toString().replace("\"", ""))
-            .collect(Collectors.joining("; ")));
-    addResults(json);
+        conditions.entrySet().stream().map(String::valueOf).collect(Collectors.joining("; ")));
     outputOptions.output().event(json, () -> String.join(System.lineSeparator(), lines));
     return isComplete ? ExitCode.OK : ExitCode.FAILED;
   }

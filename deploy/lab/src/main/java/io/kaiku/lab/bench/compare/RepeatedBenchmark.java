@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.List;
+import java.util.Map;
 import picocli.CommandLine.Mixin;
 
 /** A benchmark that compares Kaiku with other brokers in several runs, each with new processes. */
@@ -44,8 +45,8 @@ public abstract class RepeatedBenchmark extends Benchmark {
   }
 
   @Override
-  protected void addConditions(JsonFields json) throws IOException {
-    json.put("runs", runner.runs.get()).put("longWarmUpSeconds", runner.longWarmUpS());
+  protected void addConditions(Map<String, Object> conditions) throws IOException {
+    conditions.put("longWarmUpSeconds", runner.longWarmUpS());
   }
 
   @Override

@@ -11,12 +11,8 @@ import picocli.CommandLine.Option;
  */
 public final class Runner extends BenchOptions {
   public final Supplier<Integer> runs =
-      number(
-          "--runs",
-          3,
-          1,
-          OptionChecks.MAX_ROUNDS,
-          "Alternating runs of each system, of which the median and the range are reported");
+      number("--runs", 3, 1, OptionChecks.MAX_ROUNDS)
+          .help("Alternating runs of each system, of which the median and the range are reported");
 
   @Option(
       names = "--long-warm-up",

@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -30,31 +31,34 @@ import picocli.CommandLine.Command;
             + " is missed, duplicated or reordered has no result.")
 public final class DurableBenchmark extends RepeatedBenchmark {
   private final Supplier<List<String>> against =
-      options.choices(
-          "--against",
-          "",
-          List.of("nats", "kafka"),
-          "Also measure these systems, with TLS. On first use, NATS is built with Go, and Kafka is"
-              + " downloaded with Maven");
+      options
+          .choices("--against", "", List.of("nats", "kafka"))
+          .help(
+              "Also measure these systems, with TLS. On first use, NATS is built with Go, and Kafka"
+                  + " is downloaded with Maven");
   private final Supplier<List<String>> rivalSync =
-      options.choices(
-          "--rival-sync",
-          "always,default",
-          List.of("always", "default"),
-          "Whether the rivals sync before they acknowledge, or keep their default of not doing so");
+      options
+          .choices("--rival-sync", "always,default", List.of("always", "default"))
+          .help(
+              "Whether the rivals sync before they acknowledge, or keep their default of not doing"
+                  + " so");
   private final Supplier<List<String>> copies =
-      options.choices(
-          "--copies", "1,3", List.of("1", "3"), "Numbers of servers that store each event");
+      options
+          .choices("--copies", "1,3", List.of("1", "3"))
+          .help("Numbers of servers that store each event");
   private final Supplier<List<String>> only =
-      options.choices(
-          "--only",
-          "throughput,latency,catch-up,concurrent,restart",
-          Stream.of(DurableWorkload.values()).map(DurableWorkload::label).toList(),
-          "The workloads to run; concurrent and restart have no rivals, and restart has one keeper."
-              + " Four more have three keepers and no rivals: leader-site and other-site count the"
-              + " round trips of an acknowledgement across three data centres, idle measures what"
-              + " 1,000 unused topics cost a keeper, and idle-consumers what a consumer of each"
-              + " costs in ten processes and at the keepers");
+      options
+          .choices(
+              "--only",
+              "throughput,latency,catch-up,concurrent,restart",
+              Stream.of(DurableWorkload.values()).map(DurableWorkload::label).toList())
+          .help(
+              "The workloads to run; concurrent and restart have no rivals, and restart has one"
+                  + " keeper. Four more have three keepers and no rivals: leader-site and"
+                  + " other-site count the round trips of an acknowledgement across three data"
+                  + " centres, idle measures what 1,000 unused topics cost a keeper, and"
+                  + " idle-consumers what a consumer of each costs in ten processes and at the"
+                  + " keepers");
   private final DurableOptions durable = options.include(new DurableOptions());
 
   @Override
@@ -62,7 +66,7 @@ public final class DurableBenchmark extends RepeatedBenchmark {
     options.require(
         against.get().isEmpty() || durable.roundTripMs.get() == 0,
         "--round-trip-ms measures only Kaiku; leave out --against");
-    List<DurableCase> cases = cases();
+    List<DurableSeries> cases = cases();
     List<String> rivals = hasRivals(cases.getFirst()) ? against.get() : List.of();
     TlsCredentials credentials = prepare(rivals, BenchDirectory.createIn(durable.directory.get()));
     if (rivals.contains("kafka")) {
@@ -75,7 +79,7 @@ public final class DurableBenchmark extends RepeatedBenchmark {
     repeat(
         durable.warmUpS.get(),
         warmUpS -> {
-          for (DurableCase each : cases) {
+          for (DurableSeries each : cases) {
             compareInSequence(
                 each,
                 hasRivals(each) ? systems : List.of(ResultTable.KAIKU),
@@ -91,28 +95,31 @@ public final class DurableBenchmark extends RepeatedBenchmark {
         });
   }
 
-  private static boolean hasRivals(DurableCase each) {
+  private static boolean hasRivals(DurableSeries each) {
     return each.workloads().stream().anyMatch(DurableWorkload::hasRivals);
   }
 
+  private List<Integer> counts() {
+    return copies.get().stream().map(Integer::valueOf).toList();
+  }
+
   /** Returns the selected cases, beginning with those that have rivals. */
-  private List<DurableCase> cases() {
+  private List<DurableSeries> cases() {
     Set<DurableWorkload> selected = EnumSet.allOf(DurableWorkload.class);
     selected.removeIf(workload -> !only.get().contains(workload.label()));
     Set<DurableWorkload> shared = EnumSet.copyOf(selected);
     shared.removeIf(workload -> !workload.hasRivals());
-    var cases = new LinkedHashSet<DurableCase>();
+    var cases = new LinkedHashSet<DurableSeries>();
     for (DurableWorkload workload : selected) {
       List<Integer> counts =
           switch (workload) {
-            case THROUGHPUT, LATENCY, CATCH_UP, CONCURRENT ->
-                copies.get().stream().map(Integer::valueOf).toList();
+            case THROUGHPUT, LATENCY, CATCH_UP, CONCURRENT -> counts();
             case RESTART -> List.of(1);
             case LEADER_SITE, OTHER_SITE, IDLE, IDLE_CONSUMERS -> List.of(3);
           };
       for (int count : counts) {
         cases.add(
-            new DurableCase(
+            new DurableSeries(
                 count,
                 workload.hasRivals() ? shared : Set.of(workload),
                 durable.hasDefaultHandler()));
@@ -122,28 +129,16 @@ public final class DurableBenchmark extends RepeatedBenchmark {
   }
 
   @Override
-  protected void addConditions(JsonFields json) throws IOException {
-    super.addConditions(json);
-    json.put("seconds", durable.seconds.get())
-        .put("warmUpSeconds", durable.warmUpS.get())
-        .put("topics", durable.topics.get())
-        .put("deduplicationSeconds", durable.deduplicationS.get())
-        .put("sitesRoundTripMs", durable.roundTripMsOf(DurableWorkload.LEADER_SITE))
-        .put("windowMiB", durable.windowMiB.get())
-        .put("roundTripMs", durable.roundTripMs.get())
-        .put("backlogMiB", durable.backlogMiB.get())
-        .put("concurrency", durable.concurrency.get())
-        .put("handlerMs", durable.handlerMs.get())
-        .put("storeMiB", durable.storeMiB.get())
-        .put("smallKeepers", durable.smallKeepers.get())
-        .put(
-            "fileSystem",
-            Files.getFileStore(durable.directory.get()).type()) // On tmpfs, a sync does nothing.
-        .put("jvmOptions", durable.jvmOptions.get())
-        .put("natsServer", NatsServer.VERSION)
-        .put("kafkaBroker", RivalCluster.KAFKA_VERSION);
+  protected void addConditions(Map<String, Object> conditions) throws IOException {
+    super.addConditions(conditions);
+    conditions.put("copies", counts());
+    conditions.put("sitesRoundTripMs", durable.roundTripMsOf(DurableWorkload.LEADER_SITE));
+    // On tmpfs, a sync does nothing.
+    conditions.put("fileSystem", Files.getFileStore(durable.directory.get()).type());
+    conditions.put("natsServer", NatsServer.VERSION);
+    conditions.put("kafkaBroker", RivalCluster.KAFKA_VERSION);
     if (!against.get().isEmpty() && rivalSync.get().contains("default")) {
-      json.put(
+      conditions.put(
           "note",
           "with their default settings, the rivals acknowledge events that they have not synced");
     }
@@ -158,7 +153,7 @@ public final class DurableBenchmark extends RepeatedBenchmark {
   static JsonFields json(ResultTable.Row row) {
     var json =
         JsonFields.document()
-            .put("copies", ((DurableCase) row.workload()).copies())
+            .put("copies", ((DurableSeries) row.workload()).copies())
             .put("figure", row.metric().name());
     row.samples()
         .forEach((system, series) -> json.put(system, SampleSeries.rounded(series.median())));

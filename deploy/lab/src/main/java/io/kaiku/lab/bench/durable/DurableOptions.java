@@ -12,55 +12,40 @@ final class DurableOptions extends BenchOptions {
   private static final int DEFAULT_HANDLER_MS = 100;
 
   final Supplier<Integer> seconds =
-      seconds("--seconds", 20, 1, 600, "Duration of throughput and of latency");
+      seconds("--seconds", 20, 1, 600).help("Duration of throughput and of latency");
   final Supplier<Integer> warmUpS =
-      seconds("--warm-up", 20, 0, 600, "Warm-up before each of these two");
+      seconds("--warm-up", 20, 0, 600).help("Warm-up before each of these two");
   final Supplier<Integer> topics =
-      number(
-          "--topics",
-          1,
-          1,
-          128,
-          "Topics that share the events of throughput, latency and catch-up");
+      number("--topics", 1, 1, 128)
+          .help("Topics that share the events of throughput, latency and catch-up");
   final Supplier<Integer> deduplicationS =
-      seconds(
-          "--event-ids",
-          0,
-          0,
-          600,
-          "Give each event of these three workloads an ID, which the servers remember for this"
-              + " long. Kaiku remembers a million IDs, so a long window limits its rate. Kafka only"
-              + " carries the IDs");
+      seconds("--event-ids", 0, 0, 600)
+          .help(
+              "Give each event of these three workloads an ID, which the servers remember for this"
+                  + " long. Kaiku remembers a million IDs, so a long window limits its rate. Kafka"
+                  + " only carries the IDs");
   final Supplier<Integer> windowMiB =
-      number("--window-mib", StoreRun.WINDOW_MIB, 1, 64, "Unacknowledged events of the publisher");
+      number("--window-mib", StoreRun.WINDOW_MIB, 1, 64)
+          .help("Unacknowledged events of the publisher");
   final Supplier<Integer> roundTripMs =
-      number(
-          "--round-trip-ms",
-          0,
-          0,
-          1_000,
-          "Connect the clients to the keepers through proxies with this round trip. It does not"
-              + " apply to restart and the idle workloads. For leader-site and other-site it lies"
-              + " between the sites, and is 80 by default. Raise --window-mib to fill a long path");
+      number("--round-trip-ms", 0, 0, 1_000)
+          .help(
+              "Connect the clients to the keepers through proxies with this round trip. It does not"
+                  + " apply to restart and the idle workloads. For leader-site and other-site it"
+                  + " lies between the sites, and is 80 by default. Raise --window-mib to fill a"
+                  + " long path");
   final Supplier<Integer> backlogMiB =
-      number("--backlog-mib", 1_024, 1, 16_384, "What the subscriber catches up on");
+      number("--backlog-mib", 1_024, 1, 16_384).help("What the subscriber catches up on");
   final Supplier<Integer> concurrency =
-      number(
-          "--concurrency",
-          DEFAULT_CONCURRENCY,
-          1,
-          4_096,
-          "Calls of the concurrent handler at a time");
+      number("--concurrency", DEFAULT_CONCURRENCY, 1, 4_096)
+          .help("Calls of the concurrent handler at a time");
   final Supplier<Integer> handlerMs =
-      number(
-          "--handler-ms",
-          DEFAULT_HANDLER_MS,
-          0,
-          1_000,
-          "How long each of these calls waits. The handler gets work for --seconds, but at most"
-              + " --backlog-mib");
+      number("--handler-ms", DEFAULT_HANDLER_MS, 0, 1_000)
+          .help(
+              "How long each of these calls waits. The handler gets work for --seconds, but at most"
+                  + " --backlog-mib");
   final Supplier<Integer> storeMiB =
-      number("--store-mib", 10_240, 10, 32_768, "What the keeper holds when it is killed");
+      number("--store-mib", 10_240, 10, 32_768).help("What the keeper holds when it is killed");
   final Supplier<Boolean> smallKeepers =
       flag(
           "--small-keepers",

@@ -1,6 +1,5 @@
 package io.kaiku.lab.bench.durable;
 
-import io.kaiku.app.cli.JsonFields;
 import io.kaiku.lab.bench.compare.BenchCase;
 import io.kaiku.lab.bench.compare.BenchTrial;
 import io.kaiku.lab.bench.compare.Metric;
@@ -34,29 +33,29 @@ public final class TableBenchmark extends RepeatedBenchmark {
       Map.of(TableRun.WRITES, 2.0, TableRun.LOAD, 2.0, TableRun.CHANGE, 0.7, TableRun.GET, 0.5);
 
   private final Supplier<List<String>> against =
-      options.choices(
-          "--against",
-          "",
-          List.of("nats"),
-          "Also measure NATS, with TLS and the same syncs. On first use, it is built with Go");
+      options
+          .choices("--against", "", List.of("nats"))
+          .help(
+              "Also measure NATS, with TLS and the same syncs. On first use, it is built with Go");
   private final Supplier<List<String>> only =
-      options.choices(
-          "--only",
-          "speed",
-          List.of("speed", "scale", "contention"),
-          "The workloads to run. Two have no rival: scale writes each key eleven times and kills a"
-              + " keeper, and contention kills the leader while eight processes add to a counter,"
-              + " and checks their history");
+      options
+          .choices("--only", "speed", List.of("speed", "scale", "contention"))
+          .help(
+              "The workloads to run. Two have no rival: scale writes each key eleven times and"
+                  + " kills a keeper, and contention kills the leader while eight processes add to"
+                  + " a counter, and checks their history");
   private final Supplier<String> copies =
-      options.choice("--copies", "3", List.of("1", "3"), "Servers that store each key");
+      options.choice("--copies", "3", List.of("1", "3")).help("Servers that store each key");
   private final Supplier<Integer> keys =
-      options.number("--keys", 1_000_000, 1_000, 1_000_000, "Keys");
+      options.number("--keys", 1_000_000, 1_000, 1_000_000).help("Keys");
   private final Supplier<Integer> seconds =
-      options.seconds(
-          "--seconds", 20, 1, 600, "Duration of the writes. Each latency takes half of it");
+      options
+          .seconds("--seconds", 20, 1, 600)
+          .help("Duration of the writes. Each latency takes half of it");
   private final Supplier<Integer> warmUpS =
-      options.seconds(
-          "--warm-up", 20, 0, 600, "Warm-up in the same manner. It writes each key at least once");
+      options
+          .seconds("--warm-up", 20, 0, 600)
+          .help("Warm-up in the same manner. It writes each key at least once");
   private final Supplier<Path> directory = options.directory();
   private final Supplier<List<String>> jvmOptions =
       options.jvmOptions(
@@ -105,13 +104,10 @@ public final class TableBenchmark extends RepeatedBenchmark {
   }
 
   @Override
-  protected void addConditions(JsonFields json) throws IOException {
-    super.addConditions(json);
-    json.put("seconds", seconds.get())
-        .put("warmUpSeconds", warmUpS.get())
-        .put("keys", keys.get())
-        .put("copies", Integer.valueOf(copies.get()))
-        .put("fileSystem", Files.getFileStore(directory.get()).type())
-        .put("natsServer", NatsServer.VERSION);
+  protected void addConditions(Map<String, Object> conditions) throws IOException {
+    super.addConditions(conditions);
+    conditions.put("copies", Integer.valueOf(copies.get()));
+    conditions.put("fileSystem", Files.getFileStore(directory.get()).type());
+    conditions.put("natsServer", NatsServer.VERSION);
   }
 }

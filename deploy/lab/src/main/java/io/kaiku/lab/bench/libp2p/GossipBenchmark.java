@@ -32,7 +32,7 @@ public final class GossipBenchmark extends PeerBenchmark {
   private static final List<Integer> OFFSETS = List.of(1, 2, 4, 7, 9);
 
   private final Supplier<List<Integer>> sizes =
-      options.numbers("--bytes", "128,1024,65536", 16, 512 << 10, "Payload sizes");
+      options.numbers("--bytes", "128,1024,65536", 16, 512 << 10).help("Payload sizes");
 
   GossipBenchmark() {
     super("noise");

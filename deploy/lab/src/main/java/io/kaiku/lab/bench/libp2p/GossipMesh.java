@@ -3,6 +3,7 @@ package io.kaiku.lab.bench.libp2p;
 import io.kaiku.app.cli.JsonFields;
 import io.kaiku.app.peer.CommandFutures;
 import io.kaiku.app.peer.CommandPeer;
+import io.kaiku.app.perf.EagerSubscriber;
 import io.kaiku.app.perf.PerfPeers;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.lab.bench.process.Parking;
@@ -18,14 +19,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Flow;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
 /** Kaiku's peers for {@link GossipBenchmark}, started through the public API in one ActorSystem. */
-final class GossipMesh implements Flow.Subscriber<Received> {
+final class GossipMesh implements EagerSubscriber<Received> {
   /** The number of messages in flight when publishing without a rate limit. */
   private static final int WINDOW = 32;
 
@@ -110,11 +110,6 @@ final class GossipMesh implements Flow.Subscriber<Received> {
     return peers.stream().mapToLong(peer -> peer.router().duplicates()).sum();
   }
 
-  @Override
-  public void onSubscribe(Flow.Subscription subscription) {
-    subscription.request(Long.MAX_VALUE);
-  }
-
   /** Records a delivery. The publisher is woken once per message rather than once per delivery. */
   @Override
   public void onNext(Received received) {
@@ -125,10 +120,4 @@ final class GossipMesh implements Flow.Subscriber<Received> {
       }
     }
   }
-
-  @Override
-  public void onError(Throwable cause) {}
-
-  @Override
-  public void onComplete() {}
 }

@@ -49,9 +49,9 @@ public abstract class PeerBenchmark extends Benchmark {
           "",
           "Also measure these libp2p implementations, in alternating rounds.");
   private final Supplier<Integer> rounds =
-      options.number("--rounds", 5, 1, OptionChecks.MAX_ROUNDS, "Rounds per contender");
+      options.number("--rounds", 5, 1, OptionChecks.MAX_ROUNDS).help("Rounds per contender");
   private final Supplier<Integer> warmUpS =
-      options.seconds("--warm-up", 240, 0, 3_600, "Maximum warm-up time per contender");
+      options.seconds("--warm-up", 240, 0, 3_600).help("Maximum warm-up time per contender");
   private final Supplier<String> transport;
   private final List<Metric> metrics;
   @Mixin private final Baseline baseline = new Baseline();
@@ -111,11 +111,9 @@ public abstract class PeerBenchmark extends Benchmark {
     this.metrics = List.of(metrics);
     this.transport =
         transport.equals(ANY_TRANSPORT)
-            ? options.choice(
-                "--transport",
-                "noise",
-                List.of("noise", "tls", "quic"),
-                "The transport and security protocol")
+            ? options
+                .choice("--transport", "noise", List.of("noise", "tls", "quic"))
+                .help("The transport and security protocol")
             : () -> transport;
   }
 
@@ -208,10 +206,9 @@ public abstract class PeerBenchmark extends Benchmark {
   }
 
   @Override
-  protected final void addConditions(JsonFields json) {
-    json.put("warmUp", describeWarmUp())
-        .put("rounds", rounds.get())
-        .put("pinned", cores().pinned());
+  protected final void addConditions(Map<String, Object> conditions) {
+    conditions.put("warmUp", describeWarmUp());
+    conditions.put("pinned", cores().pinned());
   }
 
   @Override

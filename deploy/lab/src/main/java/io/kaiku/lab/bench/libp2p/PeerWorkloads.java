@@ -31,7 +31,7 @@ public final class PeerWorkloads {
   private PeerWorkloads() {}
 
   private static Supplier<Integer> mibOption(BenchOptions options) {
-    return options.number("--mib", 1_024, 1, 64 << 10, "MiB per round and direction");
+    return options.number("--mib", 1_024, 1, 64 << 10).help("MiB per round and direction");
   }
 
   /** Returns the rate of a transfer that has moved this many MiB in each direction. */
@@ -350,7 +350,7 @@ public final class PeerWorkloads {
     private static final Metric HEAP = Metric.cost("heapBytesPerConnection", "bytes of heap");
     private static final int WARM_UP = 500;
     private final Supplier<Integer> connections =
-        options.number("--connections", 500, 10, 20_000, "Connections per round");
+        options.number("--connections", 500, 10, 20_000).help("Connections per round");
 
     Idle() {
       super(ANY_TRANSPORT, BYTES, HEAP, RESIDENT);

@@ -44,9 +44,9 @@ public final class PublishBenchmark extends Benchmark {
   private static final long TIMEOUT_S = 60;
 
   private final Supplier<Integer> rate =
-      options.number("--rate", 1_000, 1, 100_000, "Events per second");
+      options.number("--rate", 1_000, 1, 100_000).help("Events per second");
   private final Supplier<Integer> seconds =
-      options.seconds("--seconds", 10, 1, 600, "Duration of each of the two measurements");
+      options.seconds("--seconds", 10, 1, 600).help("Duration of each of the two measurements");
 
   @Override
   protected void run() throws IOException {
@@ -75,11 +75,6 @@ public final class PublishBenchmark extends Benchmark {
         signal("CONT", other);
       }
     }
-  }
-
-  @Override
-  protected void addConditions(JsonFields json) {
-    json.put("rate", rate.get());
   }
 
   @Override

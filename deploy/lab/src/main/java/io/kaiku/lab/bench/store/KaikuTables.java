@@ -1,5 +1,6 @@
 package io.kaiku.lab.bench.store;
 
+import io.kaiku.app.perf.EagerSubscriber;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.Row;
@@ -12,7 +13,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Flow;
 
 /** The tables of an event bus. */
 final class KaikuTables implements KeyValues {
@@ -56,28 +56,9 @@ final class KaikuTables implements KeyValues {
 
   @Override
   public void watch(String table, Runnable onChange) {
-    ApiStages.join(table(table).view())
-        .changes()
-        .subscribe(
-            new Flow.Subscriber<>() {
-              @Override
-              public void onSubscribe(Flow.Subscription subscription) {
-                subscription.request(Long.MAX_VALUE);
-              }
-
-              @Override
-              public void onNext(Row<Bytes> row) {
-                onChange.run();
-              }
-
-              @Override
-              public void onError(Throwable failure) {
-                // The view has logged it, and the wait for a change times out.
-              }
-
-              @Override
-              public void onComplete() {}
-            });
+    // The view logs a failure, and the wait for a change then times out.
+    EagerSubscriber<Row<Bytes>> subscriber = row -> onChange.run();
+    ApiStages.join(table(table).view()).changes().subscribe(subscriber);
   }
 
   /** Returns the peer ID of the leader of a table's keepers. */

@@ -4,7 +4,7 @@ import io.kaiku.lab.bench.bus.BusWorkload;
 import io.kaiku.lab.bench.bus.BusWorkload.Kind;
 import io.kaiku.lab.bench.compare.Metric;
 import io.kaiku.lab.bench.compare.Runner;
-import io.kaiku.lab.bench.durable.DurableCase;
+import io.kaiku.lab.bench.durable.DurableSeries;
 import io.kaiku.lab.bench.durable.DurableWorkload;
 import io.kaiku.lab.bench.libp2p.PeerWorkloads;
 import java.nio.file.Path;
@@ -256,7 +256,7 @@ final class Suite {
     int seconds = quick ? 3 * QUICK_S : repeated(145, 2);
     String name = "durable-" + copies;
     Function<Metric, Target> target =
-        metric -> Target.of(new DurableCase(copies, Set.of(), true), metric);
+        metric -> Target.of(new DurableSeries(copies, Set.of(), true), metric);
     Metric catchUp = DurableWorkload.CATCH_UP_RATE;
     return new Run(DURABLE, options, List.of(Rival.JETSTREAM, Rival.KAFKA), seconds, List.of())
         .with(

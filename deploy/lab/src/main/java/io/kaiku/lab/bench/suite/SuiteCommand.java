@@ -42,11 +42,9 @@ public final class SuiteCommand implements Callable<Integer> {
           "Measure only these rows. A part of a name, such as bus, quic or durable-3, selects all"
               + " rows that have it.");
   private final Supplier<List<String>> against =
-      options.choices(
-          "--against",
-          "",
-          Stream.of(Rival.values()).map(Rival::label).distinct().toList(),
-          "Compare only with these rivals, and omit the rows that have none of them");
+      options
+          .choices("--against", "", Stream.of(Rival.values()).map(Rival::label).distinct().toList())
+          .help("Compare only with these rivals, and omit the rows that have none of them");
   private final Supplier<Boolean> quick =
       options.flag("--quick", "Use minimal sizes and times, to check that everything runs");
   private final Supplier<Boolean> list =

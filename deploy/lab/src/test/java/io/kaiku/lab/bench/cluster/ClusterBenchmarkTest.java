@@ -3,7 +3,6 @@ package io.kaiku.lab.bench.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.lab.LabProcess;
 import io.kaiku.lab.bench.worker.DeliveryFaults;
 import java.io.IOException;
@@ -19,15 +18,13 @@ class ClusterBenchmarkTest {
   void aClusterDeliversEveryEventAndReportsOnlyWhileItIsWatched(@TempDir Path directory)
       throws IOException {
     String command = "bench cluster --peers 12 --seconds 3 --warm-up 0 --json";
-    try (var bench = new LabProcess(directory, command.split(" "))) {
-      JsonNode cluster = new JsonMapper().readTree(bench.output()).path("clusters").path(0);
+    JsonNode cluster = LabProcess.json(directory, command).path("clusters").path(0);
 
-      assertThat(cluster.path("deliveries").asLong()).isEqualTo(12 * (12 + 30 + 50 + 30));
-      assertThat(cluster.path("responding").asInt()).isEqualTo(12);
-      assertThat(cluster.at("/phases/1/sent/heads/bytesPerSecond/mean").asDouble()).isPositive();
-      assertThat(cluster.at("/phases/1/sent/overlay/bytesPerSecond/max").asDouble(-1)).isZero();
-      assertThat(cluster.at("/phases/2/sent/overlay/bytesPerSecond/mean").asDouble()).isPositive();
-    }
+    assertThat(cluster.path("deliveries").asLong()).isEqualTo(12 * (12 + 30 + 50 + 30));
+    assertThat(cluster.path("responding").asInt()).isEqualTo(12);
+    assertThat(cluster.at("/phases/1/sent/heads/bytesPerSecond/mean").asDouble()).isPositive();
+    assertThat(cluster.at("/phases/1/sent/overlay/bytesPerSecond/max").asDouble(-1)).isZero();
+    assertThat(cluster.at("/phases/2/sent/overlay/bytesPerSecond/mean").asDouble()).isPositive();
   }
 
   @Test

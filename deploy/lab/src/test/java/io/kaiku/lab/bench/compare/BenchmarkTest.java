@@ -62,9 +62,6 @@ class BenchmarkTest {
     }
 
     @Override
-    protected void addConditions(JsonFields json) {}
-
-    @Override
     protected void addResults(JsonFields json) {}
   }
 

@@ -3,7 +3,6 @@ package io.kaiku.lab.bench.durable;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.lab.LabProcess;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -25,24 +24,22 @@ class DurableBenchmarkTest {
             + " --event-ids 2 --seconds 1 --warm-up 0 --backlog-mib 4 --store-mib 10"
             + " --jvm-option=-XX:TieredStopAtLevel=1 --json --directory "
             + data;
-    try (var bench = new LabProcess(logs, command.split(" "))) {
-      JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
+    JsonNode figures = LabProcess.json(logs, command).path("figures");
 
-      assertThat(figures.findValuesAsText("figure"))
-          .contains(
-              "catchUpMiBPerSecond",
-              "concurrentEventsPerSecond",
-              "eventsPerSecond",
-              "p99Micros",
-              "restartMillis");
-      for (String system : List.of("kaiku", "nats", "kafka")) {
-        assertThat(figures.findValues(system))
-            .hasSizeGreaterThanOrEqualTo(7)
-            .allMatch(value -> value.asDouble() > 0);
-      }
-      assertThat(figures.findValues("target")).hasSize(4);
-      assertThat(data).isEmptyDirectory();
+    assertThat(figures.findValuesAsText("figure"))
+        .contains(
+            "catchUpMiBPerSecond",
+            "concurrentEventsPerSecond",
+            "eventsPerSecond",
+            "p99Micros",
+            "restartMillis");
+    for (String system : List.of("kaiku", "nats", "kafka")) {
+      assertThat(figures.findValues(system))
+          .hasSizeGreaterThanOrEqualTo(7)
+          .allMatch(value -> value.asDouble() > 0);
     }
+    assertThat(figures.findValues("target")).hasSize(4);
+    assertThat(data).isEmptyDirectory();
   }
 
   @Test
@@ -51,16 +48,14 @@ class DurableBenchmarkTest {
     String command =
         "bench durable --runs 1 --only other-site,idle --seconds 1 --warm-up 0 --small-keepers"
             + " --jvm-option=-XX:TieredStopAtLevel=1 --json";
-    try (var bench = new LabProcess(logs, command.split(" "))) {
-      JsonNode figures = new JsonMapper().readTree(bench.output()).path("figures");
+    JsonNode figures = LabProcess.json(logs, command).path("figures");
 
-      assertThat(figures.findValuesAsText("figure"))
-          .containsExactly(
-              "otherSiteRoundTrips",
-              "otherSiteQuietRoundTrips",
-              "idleCpuPercent",
-              "idleBytesPerSecond",
-              "idleHeapMiB");
-    }
+    assertThat(figures.findValuesAsText("figure"))
+        .containsExactly(
+            "otherSiteRoundTrips",
+            "otherSiteQuietRoundTrips",
+            "idleCpuPercent",
+            "idleBytesPerSecond",
+            "idleHeapMiB");
   }
 }

@@ -68,8 +68,8 @@ class DurableResultsTest {
     assertThat(table.lines()).endsWith("failed: nats-default, 3 copies: 1 missed");
   }
 
-  private static DurableCase copies(int copies) {
-    return new DurableCase(copies, Set.of(), true);
+  private static DurableSeries copies(int copies) {
+    return new DurableSeries(copies, Set.of(), true);
   }
 
   private void add(String system, int copies, double rate, double p99) {

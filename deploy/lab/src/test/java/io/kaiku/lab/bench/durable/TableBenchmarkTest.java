@@ -3,7 +3,6 @@ package io.kaiku.lab.bench.durable;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kaiku.lab.LabProcess;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -24,14 +23,12 @@ class TableBenchmarkTest {
             + " --warm-up 0 --jvm-option=-XX:TieredStopAtLevel=1 --json --directory "
             + data;
 
-    try (var bench = new LabProcess(logs, command.split(" "))) {
-      JsonNode result = new JsonMapper().readTree(bench.output());
+    JsonNode result = LabProcess.json(logs, command);
 
-      assertThat(result.path("failures")).isEmpty();
-      assertThat(result.findValuesAsText("system")).filteredOn("nats"::equals).hasSize(4);
-      assertThat(result.findValuesAsText("metric"))
-          .contains("writesPerSecond", "restartMillis", "checkedOperations");
-      assertThat(data).isEmptyDirectory();
-    }
+    assertThat(result.path("failures")).isEmpty();
+    assertThat(result.findValuesAsText("system")).filteredOn("nats"::equals).hasSize(4);
+    assertThat(result.findValuesAsText("metric"))
+        .contains("writesPerSecond", "restartMillis", "checkedOperations");
+    assertThat(data).isEmptyDirectory();
   }
 }

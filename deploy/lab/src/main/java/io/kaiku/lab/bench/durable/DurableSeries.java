@@ -13,7 +13,7 @@ import java.util.Set;
  * @param hasDefaultHandler whether the concurrent handler has its default options, for which there
  *     is a target
  */
-public record DurableCase(int copies, Set<DurableWorkload> workloads, boolean hasDefaultHandler)
+public record DurableSeries(int copies, Set<DurableWorkload> workloads, boolean hasDefaultHandler)
     implements BenchCase {
   private static final Set<Metric> RATED =
       Set.of(Metric.RATE, Metric.P50, Metric.P99, DurableWorkload.CATCH_UP_RATE);
