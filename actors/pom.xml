@@ -22,6 +22,7 @@
     <module>harness</module>
     <module>wire</module>
     <module>swarm</module>
+    <module>desktop-natives</module>
     <module>netty</module>
     <module>webtransport</module>
     <module>webrtc</module>

@@ -98,6 +98,12 @@
       </dependency>
       <dependency>
         <groupId>io.kaiku</groupId>
+        <artifactId>kaiku-desktop-natives</artifactId>
+        <version>${project.version}</version>
+        <type>pom</type>
+      </dependency>
+      <dependency>
+        <groupId>io.kaiku</groupId>
         <artifactId>kaiku-netty</artifactId>
         <version>${project.version}</version>
       </dependency>

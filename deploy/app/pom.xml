@@ -106,6 +106,13 @@
       <groupId>org.eclipse.jetty</groupId>
       <artifactId>jetty-server</artifactId>
     </dependency>
+    <!-- The tarball is the same for all platforms. -->
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-desktop-natives</artifactId>
+      <type>pom</type>
+      <scope>runtime</scope>
+    </dependency>
     <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-transport-native-io_uring</artifactId>

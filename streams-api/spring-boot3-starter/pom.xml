@@ -38,6 +38,13 @@
       <artifactId>kaiku-netty</artifactId>
       <optional>true</optional>
     </dependency>
+    <dependency>
+      <groupId>io.kaiku</groupId>
+      <artifactId>kaiku-desktop-natives</artifactId>
+      <type>pom</type>
+      <scope>runtime</scope>
+      <optional>true</optional>
+    </dependency>
     <!-- The other dependencies of those two modules. -->
     <dependency>
       <groupId>com.google.protobuf</groupId>

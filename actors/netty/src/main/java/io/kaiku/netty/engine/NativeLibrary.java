@@ -59,12 +59,15 @@ public enum NativeLibrary {
     }
     return notFound
         ? "its native library is not on the class path; add "
-            + artifact
-            + " with the classifier for "
-            + System.getProperty("os.name")
-            + " on "
-            + System.getProperty("os.arch")
+            + dependency(System.getProperty("os.name"), System.getProperty("os.arch"))
         : failure.toString();
+  }
+
+  /** Returns the dependency that has this library for a platform. */
+  String dependency(String system, String processor) {
+    return system.startsWith("Mac") || system.startsWith("Windows")
+        ? "io.kaiku:kaiku-desktop-natives, whose type is pom"
+        : artifact + " with the classifier for " + system + " on " + processor;
   }
 
   private static boolean isNotFound(Throwable attempt, String message) {

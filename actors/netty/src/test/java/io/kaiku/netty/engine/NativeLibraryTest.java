@@ -16,8 +16,11 @@ class NativeLibraryTest {
   @Test
   void missingLibraryNamesTheArtifact() {
     assertThat(NativeLibrary.QUIC.unavailable(notFound()))
-        .hasMessageContaining("add io.netty:netty-codec-native-quic")
-        .hasMessageContaining(System.getProperty("os.arch"));
+        .hasMessageContaining("not on the class path; add io.");
+    assertThat(NativeLibrary.QUIC.dependency("Linux", "amd64"))
+        .contains("io.netty:netty-codec-native-quic", "Linux on amd64");
+    assertThat(NativeLibrary.QUIC.dependency("Mac OS X", "aarch64")).contains("desktop-natives");
+    assertThat(NativeLibrary.TLS.dependency("Windows 11", "amd64")).contains("desktop-natives");
   }
 
   @Test
@@ -54,13 +57,12 @@ class NativeLibraryTest {
       strings = {
         "libnetty_quiche42_linux_x86_64.so",
         "libnetty_quiche42_linux_aarch_64.so",
-        "libnetty_quiche42_osx_x86_64.jnilib",
-        "libnetty_quiche42_osx_aarch_64.jnilib",
-        "netty_quiche42_windows_x86_64.dll",
+        "libnetty_tcnative_linux_x86_64.so",
+        "libnetty_tcnative_linux_aarch_64.so",
         "libnetty_resolver_dns_native_macos_x86_64.jnilib",
         "libnetty_resolver_dns_native_macos_aarch_64.jnilib"
       })
-  void libraryOfEachPlatformIsADependency(String file) {
+  void isADependencyOnEveryPlatform(String file) {
     assertThat(getClass().getResource("/META-INF/native/" + file)).isNotNull();
   }
 
