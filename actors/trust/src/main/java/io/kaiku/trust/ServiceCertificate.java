@@ -2,6 +2,7 @@ package io.kaiku.trust;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.crypto.NativeCrypto;
 import io.kaiku.kernel.text.Pem;
 import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.kernel.x509.Chains;
@@ -40,7 +41,7 @@ public record ServiceCertificate(List<X509Certificate> chain, PrivateKey key)
 
   private static Bytes signWith(PrivateKey key, Bytes data) throws MalformedException {
     try {
-      Signature signer = Signature.getInstance(Certificates.algorithmOf(key));
+      Signature signer = NativeCrypto.signature(Certificates.algorithmOf(key), key);
       signer.initSign(key);
       signer.update(data.asByteBuffer());
       return Bytes.wrap(signer.sign());

@@ -1,6 +1,10 @@
 package io.kaiku.kernel.crypto;
 
+import java.security.Key;
+import java.security.NoSuchAlgorithmException;
 import java.security.Provider;
+import java.security.Signature;
+import java.security.interfaces.ECKey;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +36,19 @@ public final class NativeCrypto {
    */
   public static @Nullable Provider signatures() {
     return signatures;
+  }
+
+  /**
+   * Returns a signature object for a key, which the caller initializes. It is native for a key on
+   * P-256, for which the JDK takes ten times as long.
+   */
+  public static Signature signature(String algorithm, Key key) throws NoSuchAlgorithmException {
+    Provider provider = ciphers;
+    return provider != null
+            && key instanceof ECKey ec
+            && ec.getParams().getCurve().getField().getFieldSize() == 256
+        ? Signature.getInstance(algorithm, provider)
+        : Signature.getInstance(algorithm);
   }
 
   /**

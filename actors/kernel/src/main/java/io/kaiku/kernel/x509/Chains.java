@@ -2,6 +2,7 @@ package io.kaiku.kernel.x509;
 
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.crypto.NativeCrypto;
 import io.kaiku.kernel.text.Printable;
 import java.math.BigInteger;
 import java.security.GeneralSecurityException;
@@ -67,7 +68,7 @@ public final class Chains {
     String algorithm = key instanceof ECKey ? "SHA256withECDSA" : key.getAlgorithm();
     byte[] probe = Bytes.utf8("kaiku-key-check").toArray();
     try {
-      Signature signer = Signature.getInstance(algorithm);
+      Signature signer = NativeCrypto.signature(algorithm, key);
       signer.initSign(key);
       signer.update(probe);
       byte[] signature = signer.sign();
@@ -79,7 +80,7 @@ public final class Chains {
 
   private static boolean verifies(String algorithm, PublicKey key, byte[] data, byte[] signature) {
     try {
-      Signature verifier = Signature.getInstance(algorithm);
+      Signature verifier = NativeCrypto.signature(algorithm, key);
       verifier.initVerify(key);
       verifier.update(data);
       return verifier.verify(signature);

@@ -3,6 +3,7 @@ package io.kaiku.trust.core;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.bytes.Varint;
+import io.kaiku.kernel.crypto.NativeCrypto;
 import io.kaiku.kernel.proto.ProtoBytes;
 import io.kaiku.kernel.x509.CertificateFiles;
 import io.kaiku.kernel.x509.Chains;
@@ -112,7 +113,7 @@ public record Certified(Bytes payload, List<X509Certificate> chain, Bytes signat
   private static boolean verifies(PublicKey key, Bytes data, Bytes signature)
       throws MalformedException {
     try {
-      Signature verifier = Signature.getInstance(Certificates.algorithmOf(key));
+      Signature verifier = NativeCrypto.signature(Certificates.algorithmOf(key), key);
       verifier.initVerify(key);
       verifier.update(data.asByteBuffer());
       return verifier.verify(signature.toArray());
