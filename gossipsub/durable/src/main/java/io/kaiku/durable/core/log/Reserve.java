@@ -3,6 +3,7 @@ package io.kaiku.durable.core.log;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.disk.Disk;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.SplittableRandom;
 
 /** A file that holds disk space back from batches, and yields it to state and recovery. */
@@ -37,9 +38,14 @@ final class Reserve {
     }
     for (long size = disk.size(FILE); size < bytes; size += CHUNK_BYTES) {
       // Zeros would take no space on a file system that compresses.
-      byte[] noise = new byte[(int) Math.min(CHUNK_BYTES, bytes - size)];
-      new SplittableRandom(size).nextBytes(noise);
-      disk.write(FILE, size, Bytes.wrap(noise));
+      var noise = ByteBuffer.allocate(CHUNK_BYTES);
+      noise
+          .asLongBuffer()
+          .put(new SplittableRandom(size).longs(CHUNK_BYTES / Long.BYTES).toArray());
+      disk.write(
+          FILE,
+          size,
+          Bytes.wrap(noise.array()).slice(0, (int) Math.min(CHUNK_BYTES, bytes - size)));
     }
     disk.truncate(FILE, bytes);
     disk.sync(FILE);
