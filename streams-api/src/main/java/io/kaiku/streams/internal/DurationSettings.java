@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.node.config.TimeParser;
 import java.time.Duration;
 import java.util.regex.Pattern;
@@ -25,13 +26,10 @@ final class DurationSettings {
    */
   static Config normalize(Config all, Config reference) {
     Config result = all;
-    for (var entry : all.withOnlyPath("kaiku").entrySet()) {
+    for (var entry : ConfigValues.changed(all, reference).entrySet()) {
       String key = entry.getKey();
       ConfigValue value = entry.getValue();
-      if (hasUnit(value)
-          && !(reference.hasPath(key) && reference.getValue(key).equals(value))
-          && !isHoconDuration(value)
-          && hasDurationDefault(key, reference)) {
+      if (hasUnit(value) && !isHoconDuration(value) && hasDurationDefault(key, reference)) {
         result = result.withValue(key, converted(value));
       }
     }
@@ -50,7 +48,7 @@ final class DurationSettings {
   private static boolean hasDurationDefault(String key, Config reference) {
     String name = "." + ConfigUtil.splitPath(key).getLast();
     return name.equals(MAX_AGE)
-        || reference.withOnlyPath("kaiku").entrySet().stream()
+        || reference.entrySet().stream()
             .filter(entry -> entry.getKey().endsWith(name))
             .anyMatch(entry -> hasUnit(entry.getValue()) && isHoconDuration(entry.getValue()));
   }

@@ -5,9 +5,11 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import io.kaiku.kernel.error.Spelling;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.streams.KaikuException;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -26,13 +28,18 @@ final class MisplacedSettings {
    * Rejects the misplaced keys, except those whose setting has been set as well. A key without the
    * prefix causes only a warning if its section also has keys that Kaiku does not know, because
    * that section probably belongs to the application.
-   *
-   * @param defaults the section {@code kaiku} of {@code reference.conf}
    */
-  static void check(Config all, ConfigObject defaults, Consumer<String> warn) {
+  static void check(Config all, Config reference, Consumer<String> warn) {
+    ConfigObject defaults = reference.getObject(ROOT);
+    Map<String, ConfigValue> stated = ConfigValues.changed(all, reference);
+    all.withoutPath(ROOT)
+        .withoutPath("pekko")
+        .withoutPath("kamon")
+        .entrySet()
+        .forEach(entry -> stated.put(entry.getKey(), entry.getValue()));
     var corrections = new TreeMap<String, String>();
     Set<String> ownSections = new HashSet<>();
-    for (var entry : all.withoutPath("pekko").withoutPath("kamon").entrySet()) {
+    for (var entry : stated.entrySet()) {
       List<String> given = ConfigUtil.splitPath(entry.getKey());
       List<String> path = belowRoot(given);
       if (!isSetting(defaults, path)) {

@@ -11,6 +11,7 @@ import io.kaiku.kernel.error.UnusableFileException;
 import io.kaiku.kernel.proxy.ProxyUrl;
 import io.kaiku.node.CertificateModule;
 import io.kaiku.node.PeerConfig;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.streams.KaikuException;
 import io.kaiku.trust.HomeNetwork;
 import io.kaiku.trust.Ticket;
@@ -110,7 +111,7 @@ public final class ReloadableSettings {
    * included, so that unrelated system properties are not exposed.
    */
   public synchronized SortedMap<String, String> effective() {
-    Config known = ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath("kaiku").resolve();
+    Config known = ConfigValues.defaults(loader);
     SortedMap<String, String> all = new TreeMap<>();
     effective.forEach(
         (key, value) -> {
@@ -245,14 +246,13 @@ public final class ReloadableSettings {
   private Config merge(List<Config> sources) {
     Config merged = sources.stream().reduce(ConfigFactory.empty(), Config::withFallback);
     return TypedSettings.clean(
-        merged.withFallback(load()).resolve(), ConfigFactory.defaultReference(loader));
+        merged.withFallback(load()).resolve(), ConfigValues.defaults(loader));
   }
 
   private Config derive(Config merged) {
-    Config reference = ConfigFactory.defaultReference(loader);
+    Config reference = ConfigValues.defaults(loader);
     Config all = additions.apply(merged);
-    MisplacedSettings.check(
-        all, reference.getObject("kaiku"), isPreview ? repeated -> {} : LOG::warn);
+    MisplacedSettings.check(all, reference, isPreview ? repeated -> {} : LOG::warn);
     Config current = withNetworkOfTicket(all);
     RoundedSettings.check(current, reference);
     return withHomeTicket(

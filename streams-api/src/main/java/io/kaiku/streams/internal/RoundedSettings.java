@@ -3,6 +3,7 @@ package io.kaiku.streams.internal;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigValue;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.node.config.NumberParser;
 import io.kaiku.node.config.TimeParser;
 import io.kaiku.streams.KaikuException;
@@ -31,12 +32,9 @@ final class RoundedSettings {
    */
   static void check(Config all, Config reference) {
     var problems = new TreeMap<String, String>();
-    for (var entry : all.withOnlyPath("kaiku").entrySet()) {
+    for (var entry : ConfigValues.changed(all, reference).entrySet()) {
       String key = entry.getKey();
       ConfigValue value = entry.getValue();
-      if (reference.hasPath(key) && reference.getValue(key).equals(value)) {
-        continue;
-      }
       String model = modelOf(key);
       String problem =
           reference.hasPath(model) ? problemOf(value, model, reference.getAnyRef(model)) : null;

@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigList;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
+import io.kaiku.node.config.ConfigValues;
 import io.kaiku.streams.KaikuException;
 import java.util.List;
 import java.util.Locale;
@@ -32,7 +33,7 @@ public final class TypedSettings {
    */
   public static Config clean(Config all, Config reference) {
     Config result = all;
-    for (var entry : all.withOnlyPath("kaiku").entrySet()) {
+    for (var entry : ConfigValues.changed(all, reference).entrySet()) {
       String key = entry.getKey();
       ConfigValue given = entry.getValue();
       if (!VERBATIM.matcher(key).matches()) {

@@ -2,14 +2,23 @@ package io.kaiku.node.config;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigObject;
+import com.typesafe.config.ConfigUtil;
+import com.typesafe.config.ConfigValue;
+import com.typesafe.config.ConfigValueType;
 import io.kaiku.kernel.bytes.MalformedException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** Reads settings of types that {@link Config} does not check, and names the setting in errors. */
 public final class ConfigValues {
+  private static final String ROOT = "kaiku";
   private static final Pattern PUNCTUATION = Pattern.compile("[^\\p{L}\\p{N}]");
 
   /** Parses one list element. */
@@ -21,9 +30,44 @@ public final class ConfigValues {
 
   /** Adds the values of {@code reference.conf}, and resolves the substitutions. */
   public static Config withDefaults(Config settings) {
-    return settings
-        .withFallback(ConfigFactory.defaultReference(ConfigValues.class.getClassLoader()))
-        .resolve();
+    Config reference = ConfigFactory.defaultReference(ConfigValues.class.getClassLoader());
+    return settings.withFallback(reference.withOnlyPath(ROOT)).resolve();
+  }
+
+  /**
+   * Returns the section {@code kaiku} of {@code reference.conf}. Unlike {@link
+   * ConfigFactory#defaultReference}, it does not take system properties for defaults.
+   */
+  public static Config defaults(ClassLoader loader) {
+    return ConfigFactory.defaultReferenceUnresolved(loader)
+        .withOnlyPath(ROOT)
+        .resolveWith(ConfigFactory.defaultReference(loader));
+  }
+
+  /** Returns the settings below {@code kaiku} that differ from their {@link #defaults}, by key. */
+  public static SortedMap<String, ConfigValue> changed(Config all, Config defaults) {
+    SortedMap<String, ConfigValue> changed = new TreeMap<>();
+    addChanged(ROOT, all.root().get(ROOT), defaults.root().get(ROOT), changed);
+    return changed;
+  }
+
+  private static void addChanged(
+      String key,
+      @Nullable ConfigValue value,
+      @Nullable ConfigValue standard,
+      Map<String, ConfigValue> changed) {
+    if (value == null || value.valueType() == ConfigValueType.NULL || value.equals(standard)) {
+      return;
+    }
+    if (value instanceof ConfigObject section) {
+      Map<String, ConfigValue> defaults = standard instanceof ConfigObject same ? same : Map.of();
+      section.forEach(
+          (name, inner) ->
+              addChanged(
+                  key + "." + ConfigUtil.joinPath(name), inner, defaults.get(name), changed));
+    } else {
+      changed.put(key, value);
+    }
   }
 
   /** Returns whether a key has no value, or the one from {@code reference.conf}. */

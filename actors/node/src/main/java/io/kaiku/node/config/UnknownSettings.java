@@ -1,7 +1,7 @@
 package io.kaiku.node.config;
 
 import com.typesafe.config.Config;
-import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigObject;
 import io.kaiku.kernel.error.Spelling;
 import io.kaiku.swarm.limits.ScopeKind;
 import java.util.Arrays;
@@ -59,15 +59,12 @@ public final class UnknownSettings {
    * @throws IllegalArgumentException with the unknown setting and the closest known one
    */
   public static void reject(Config settings) {
-    ClassLoader loader = UnknownSettings.class.getClassLoader();
-    Set<String> known =
-        keys(ConfigFactory.defaultReferenceUnresolved(loader).withOnlyPath(ROOT).resolve());
-    Set<String> sections =
-        known.stream().map(UnknownSettings::section).collect(Collectors.toCollection(TreeSet::new));
-    for (String given : keys(settings)) {
-      String key = NAMED_DHT.matcher(given).replaceFirst("dht.");
+    Config defaults = ConfigValues.defaults(UnknownSettings.class.getClassLoader());
+    Set<String> sections = new TreeSet<>(defaults.getObject(ROOT).keySet());
+    for (String given : ConfigValues.changed(settings, defaults).keySet()) {
+      String key = NAMED_DHT.matcher(given.substring(ROOT.length() + 1)).replaceFirst("dht.");
       boolean valid =
-          known.contains(ITEM.matcher(key).replaceFirst(""))
+          isSetting(defaults, ROOT + "." + ITEM.matcher(key).replaceFirst(""))
               || LIMIT.matcher(key).matches()
               || NAMED.matcher(key).matches();
       if (!valid
@@ -78,11 +75,15 @@ public final class UnknownSettings {
                 + "."
                 + key
                 + " is not a setting; "
-                + Spelling.closestMatch(key, known)
+                + Spelling.closestMatch(key, keys(defaults))
                     .map(match -> "did you mean " + ROOT + "." + match + "?")
                     .orElse("reference.conf lists all settings"));
       }
     }
+  }
+
+  private static boolean isSetting(Config defaults, String key) {
+    return defaults.hasPath(key) && !(defaults.getValue(key) instanceof ConfigObject);
   }
 
   private static Set<String> keys(Config config) {
