@@ -37,7 +37,7 @@
 
     <netty.version>4.2.22.Final</netty.version>
     <pekko.version>1.7.0</pekko.version>
-    <kamon.version>2.7.7</kamon.version>
+    <kamon.version>2.8.1</kamon.version>
     <kafka.version>4.4.0</kafka.version>
     <ratis.version>3.3.0</ratis.version>
     <opentelemetry.version>1.69.1</opentelemetry.version>
@@ -295,7 +295,7 @@
       <dependency>
         <groupId>com.h2database</groupId>
         <artifactId>h2-mvstore</artifactId>
-        <version>2.5.252</version>
+        <version>2.6.260</version>
       </dependency>
       <dependency>
         <groupId>io.kamon</groupId>
@@ -356,7 +356,7 @@
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>
-        <version>1.5.7-28</version>
+        <version>1.5.7-29</version>
       </dependency>
       <dependency>
         <groupId>org.conscrypt</groupId>

@@ -420,7 +420,7 @@ public final class PeerHandle {
       throw new UnusableFileException(
           DataDirectoryFormat.SETTING,
           "a data directory needs an optional library that is not on the class path",
-          "add the dependency com.h2database:h2-mvstore:2.5.252",
+          "add the dependency com.h2database:h2-mvstore:2.6.260",
           missing);
     }
   }
