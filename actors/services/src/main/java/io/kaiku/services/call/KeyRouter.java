@@ -61,6 +61,10 @@ public final class KeyRouter {
   private volatile boolean hasHadOwner;
   private volatile String problem = "";
   private volatile @Nullable Status denial;
+
+  /** Why the latest survey has failed, or null if a replica has responded since. */
+  private volatile @Nullable Status surveyFailure;
+
   private volatile boolean isUsed = true;
   private long usedNanos;
 
@@ -130,9 +134,13 @@ public final class KeyRouter {
     if (candidates.isEmpty()) {
       return unreachable.isEmpty() ? "no replica is running" : "no replica can be reached";
     }
-    return reported.isEmpty()
+    Status failed = surveyFailure;
+    if (!reported.isEmpty()) {
+      return "a replica reports that " + reported;
+    }
+    return failed == null
         ? "the replicas that respond do not own it"
-        : "a replica reports that " + reported;
+        : "a replica cannot be asked for its keys: " + failed.description();
   }
 
   private void onReplicas(List<ReplicaMonitor.Sighted> replicas) {
@@ -212,6 +220,7 @@ public final class KeyRouter {
         onBuckets(replica, response.beLong(0), response.slice(Long.BYTES).utf8());
       }
     } catch (CallFailure failure) {
+      surveyFailure = failure.status();
       if (failure.status().code() == Status.PERMISSION_DENIED) {
         denial = failure.status();
         awaited.keySet().forEach(this::wake);
@@ -223,6 +232,7 @@ public final class KeyRouter {
 
   private void onBuckets(PeerId replica, long buckets, String reported) {
     denial = null;
+    surveyFailure = null;
     if (buckets != 0) {
       hasHadOwner = true;
     }
