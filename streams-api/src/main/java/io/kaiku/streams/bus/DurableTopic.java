@@ -91,8 +91,9 @@ public final class DurableTopic<T> extends EventLog<T> {
       throw new KaikuException.TopicRefused(
           name(),
           "this peer has an uplink, so it cannot reach the keepers itself",
-          "publish without durable(): the uplink server stores the events of a durable topic before"
-              + " it confirms them");
+          "publish without durable(), because the uplink server stores the events of a durable"
+              + " topic before it confirms them; for tables and timers, use a peer without an"
+              + " uplink");
     }
     String objection = runtime.module().objectionToLists(name());
     if (objection != null) {
