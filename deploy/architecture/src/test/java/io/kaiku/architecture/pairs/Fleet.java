@@ -2,6 +2,7 @@ package io.kaiku.architecture.pairs;
 
 import io.kaiku.harness.Wait;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.kernel.net.ByteLink;
 import io.kaiku.lab.bench.process.FreePorts;
 import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventBusBuilder;
@@ -10,14 +11,20 @@ import io.kaiku.streams.internal.spi.KeeperGroups;
 import io.kaiku.streams.testing.TestBuses;
 import io.kaiku.streams.testing.TestServices;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 
 /** The sites eu and us, each with a hub that keeps topics and serves uplinks. */
 final class Fleet implements AutoCloseable {
   static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+  private static final String LINE = "cable:921600";
 
   /** Each service has only the rights that its cells need. */
   private static final String POLICY =
@@ -26,10 +33,12 @@ final class Fleet implements AutoCloseable {
       hub     may consume * as *
       hub     may act-for client
       client  may publish live-up, group-up, durable-up, replicated-up
-      client  may subscribe live-down
+      client  may publish table-up, timer-up, timer-down
+      client  may consume timer-down
+      client  may subscribe live-down, table-down
       client  may consume group-down, durable-down, replicated-down as workers
-      client  may call request-up
-      client  may serve request-down
+      client  may call request-up, entity-up
+      client  may serve request-down, entity-down
       relay   may subscribe nothing
       border  may serve kaiku.border
       """;
@@ -79,14 +88,39 @@ final class Fleet implements AutoCloseable {
         .config("kaiku {" + trust + "gossipsub.publish.min-ack-timeout = 3s }");
   }
 
-  /** Creates the replicated topics. The other durable ones are in the settings of the hub of eu. */
+  /**
+   * Creates the replicated topics and the tables. The other durable ones are in the settings of the
+   * hub of eu.
+   */
   static void declareTopics(EventBus eu) {
     Wait.until("both hubs are known", () -> new KeeperGroups(eu.peer()).status("").size() == 2);
     for (boolean isUp : new boolean[] {true, false}) {
       Wait.value(
           eu.catalogue()
               .declare(TopicDefinition.of(Mode.REPLICATED.topic(isUp)).withSites("eu", "us")));
+      for (Mode mode : List.of(Mode.TABLE, Mode.TIMER)) {
+        Wait.value(eu.catalogue().declare(TopicDefinition.table(mode.topic(isUp))));
+      }
     }
+  }
+
+  Party party(EventBus bus, boolean isDevice) {
+    return new BusParty(bus, isDevice, buses.system());
+  }
+
+  /** Joins a device to its neighbour by a line, which is a pair of sockets. */
+  void lay(EventBusBuilder neighbour, EventBusBuilder device) throws IOException {
+    var cable = closing(new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
+    neighbour.peer().link("cable", () -> endOf(cable.accept())).devices(LINE);
+    device
+        .peer()
+        .link("cable", () -> endOf(new Socket(cable.getInetAddress(), cable.getLocalPort())))
+        .neighbour(LINE);
+  }
+
+  private static ByteLink.Streams endOf(Socket socket) throws IOException {
+    socket.setTcpNoDelay(true);
+    return new ByteLink.Streams(socket.getInputStream(), socket.getOutputStream());
   }
 
   EventBus start(EventBusBuilder builder) {

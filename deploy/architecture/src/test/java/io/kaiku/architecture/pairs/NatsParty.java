@@ -8,6 +8,8 @@ import io.nats.client.Connection;
 import io.nats.client.Message;
 import io.nats.client.MessageHandler;
 import io.nats.client.api.ConsumerConfiguration;
+import io.nats.client.api.KeyValueEntry;
+import io.nats.client.api.KeyValueWatcher;
 import java.util.Map;
 import java.util.function.Consumer;
 
@@ -36,6 +38,20 @@ record NatsParty(Connection client) implements Party {
                       .metadata(mode == Mode.REPLICATED ? Map.of("kaiku.origins", "all") : Map.of())
                       .build())
               .consume(handler);
+      case TABLE ->
+          client
+              .keyValue(topic)
+              .watchAll(
+                  new KeyValueWatcher() {
+                    @Override
+                    public void watch(KeyValueEntry entry) {
+                      consumer.accept(entry.getValueAsString());
+                    }
+
+                    @Override
+                    public void endOfData() {}
+                  });
+      case ENTITY, TIMER -> throw new IllegalArgumentException("NATS has no " + mode);
     }
     client.flush(TIMEOUT);
   }
@@ -46,6 +62,8 @@ record NatsParty(Connection client) implements Party {
     switch (mode) {
       case LIVE, GROUP -> client.publish(topic, data);
       case DURABLE, REPLICATED -> client.jetStream().publish(topic, data);
+      case TABLE -> client.keyValue(topic).put("key", data);
+      case ENTITY, TIMER -> throw new IllegalArgumentException("NATS has no " + mode);
       case REQUEST -> {
         Message response = client.request(topic, data, TIMEOUT);
         assertThat(response.getData())

@@ -24,6 +24,7 @@ import io.nats.client.Options;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -40,10 +41,9 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tries each delivery mode over each way to connect, in both directions, with and without a policy,
- * and both within a site and through border nodes. {@code deploy/compat/run --full} has the cells
- * of the earlier releases, and {@code JetStreamTest} the gateway's refusal of a topic in publisher
- * order.
+ * Tries each delivery mode, tables, entities and timers over each way to connect, in both
+ * directions, with and without a policy, and both within a site and through border nodes. {@code
+ * deploy/compat/run --full} has the cells of the last release.
  */
 @Tag("long")
 class PairsTest {
@@ -55,6 +55,7 @@ class PairsTest {
     LIMITED_RELAY,
     PROXY,
     UPLINK,
+    SERIAL_LINK,
     GATEWAY
   }
 
@@ -75,8 +76,8 @@ class PairsTest {
     for (Way way : Way.values()) {
       for (boolean hasPolicy : List.of(false, true)) {
         rows.add(new Row(way, false, hasPolicy));
-        // The peers of a site must reach its border nodes without a relay.
-        if (way != Way.RELAY && way != Way.LIMITED_RELAY) {
+        // The peers of a site must reach its border nodes without a relay, and a neighbour is one.
+        if (way != Way.RELAY && way != Way.LIMITED_RELAY && way != Way.SERIAL_LINK) {
           rows.add(new Row(way, true, hasPolicy));
         }
       }
@@ -89,7 +90,8 @@ class PairsTest {
     try (var log = new CapturedLog(Level.WARN, "io.kaiku.streams.internal.peer");
         var fleet = new Fleet(directory, row.hasPolicy)) {
       Ends ends = row.crossesBorders ? acrossBorders(row.way, fleet) : withinSite(row.way, fleet);
-      for (Mode mode : Mode.values()) {
+      // The protocol of NATS has no way to ask for an entity or a timer.
+      for (Mode mode : EnumSet.range(Mode.LIVE, row.way == Way.GATEWAY ? Mode.TABLE : Mode.TIMER)) {
         for (boolean isUp : List.of(true, false)) {
           var cell = new FutureTask<>(() -> check(row, mode, isUp, ends));
           cell.run();
@@ -110,7 +112,13 @@ class PairsTest {
     Party other = mode == Mode.REPLICATED ? ends.otherSite : ends.hub;
     Party receiver = isUp ? other : ends.client;
     BlockingQueue<String> inbox = new LinkedBlockingQueue<>();
-    if (way == Way.UPLINK && !isUp && mode != Mode.REQUEST) {
+    if (way == Way.UPLINK && isUp && (mode == Mode.TABLE || mode == Mode.TIMER)) {
+      assertThatThrownBy(() -> ends.client.send(mode, topic, "refused"))
+          .isInstanceOf(KaikuException.TopicRefused.class)
+          .hasMessageContaining("use a peer without an uplink");
+      return false;
+    }
+    if (way == Way.UPLINK && !isUp && !mode.isCall()) {
       assertThatThrownBy(() -> receiver.receive(mode, topic, inbox::add))
           .isInstanceOf(KaikuException.TopicRefused.class)
           .hasMessageContaining("uplink");
@@ -118,7 +126,7 @@ class PairsTest {
     }
     receiver.receive(mode, topic, inbox::add);
     Party sender = isUp ? ends.client : other;
-    if (way == Way.LIMITED_RELAY && mode == Mode.REQUEST) {
+    if (way == Way.LIMITED_RELAY && mode.isCall()) {
       assertThatThrownBy(() -> sender.send(mode, topic, "refused"))
           .hasMessageContaining("a relay that limits time and bytes");
       return false;
@@ -147,14 +155,20 @@ class PairsTest {
       relay = fleet.start(builder);
       eu.peer().relays(addressOf(relay));
     }
+    EventBusBuilder device = fleet.peer("client", "eu");
+    if (way == Way.SERIAL_LINK) {
+      fleet.lay(eu, device);
+    }
     EventBus hub = fleet.start(eu);
     EventBus us = fleet.start(fleet.hub("us").seeds(addressOf(hub)));
     Fleet.declareTopics(hub);
     Party client =
-        relay == null
-            ? connect(way, fleet, "eu", hub)
-            : throughRelay(fleet, relay, hub, way == Way.LIMITED_RELAY);
-    return new Ends(new BusParty(hub, false), new BusParty(us, false), client);
+        relay != null
+            ? throughRelay(fleet, relay, hub, way == Way.LIMITED_RELAY)
+            : way == Way.SERIAL_LINK
+                ? fleet.party(fleet.start(device), false)
+                : connect(way, fleet, "eu", hub);
+    return new Ends(fleet.party(hub, false), fleet.party(us, false), client);
   }
 
   private static Ends acrossBorders(Way way, Fleet fleet) throws Exception {
@@ -170,7 +184,7 @@ class PairsTest {
             assertThat(swarm.connections(us.peer().id()))
                 .isNotEmpty()
                 .allMatch(connection -> SiteAddress.is(connection.remoteAddress())));
-    return new Ends(new BusParty(hub, false), new BusParty(hub, false), client);
+    return new Ends(fleet.party(hub, false), fleet.party(hub, false), client);
   }
 
   /** Connects the client to the hub of its site. */
@@ -189,7 +203,7 @@ class PairsTest {
               .seeds(addressOf(hub));
       default -> client.seeds(addressOf(hub));
     }
-    return new BusParty(fleet.start(client), way == Way.UPLINK);
+    return fleet.party(fleet.start(client), way == Way.UPLINK);
   }
 
   /** The client dials nothing but the relay and its circuits. */
@@ -219,7 +233,7 @@ class PairsTest {
         () ->
             assertThat(swarm.connections(hub.peer().id()))
                 .allMatch(connection -> connection.relayed() && connection.limited() == isLimited));
-    return new BusParty(client, false);
+    return fleet.party(client, false);
   }
 
   private static Party throughGateway(Fleet fleet, EventBus hub) throws Exception {
