@@ -9,6 +9,8 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.lang.ArchRule;
+import com.tngtech.archunit.library.dependencies.SliceAssignment;
+import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import com.tngtech.archunit.library.dependencies.SliceRule;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -202,6 +204,7 @@ final class ArchitectureRules {
         .forEach((from, to) -> rules.put("dependencies of " + from, dependsOnlyOn(from, to)));
     rules.put("every class belongs to a module", everyClassBelongsToAModule());
     rules.put("no package cycles", noPackageCycles());
+    rules.put("no class cycles in keepers and the gateway", noClassCycles());
     rules.put("other modules use only the API and the SPI", onlyApiAndSpiAreUsed());
     rules.put("pure code uses only pure code", pureCodeUsesOnlyPureCode());
     rules.put("pure code uses only listed libraries", pureCodeUsesOnlyListedLibraries());
@@ -273,6 +276,28 @@ final class ArchitectureRules {
               declaredIn(reference.getKey()));
     }
     return rule;
+  }
+
+  /** In these large packages, only the order of the classes shows which part serves which. */
+  private static ArchRule noClassCycles() {
+    var layered = List.of("io.kaiku.durable.core.keeper", "io.kaiku.nats.server");
+    return slices()
+        .assignedFrom(
+            new SliceAssignment() {
+              @Override
+              public SliceIdentifier getIdentifierOf(JavaClass type) {
+                return layered.contains(type.getPackageName())
+                    ? SliceIdentifier.of(topLevelName(type))
+                    : SliceIdentifier.ignore();
+              }
+
+              @Override
+              public String getDescription() {
+                return "the classes of " + layered;
+              }
+            })
+        .should()
+        .beFreeOfCycles();
   }
 
   private static DescribedPredicate<JavaClass> declaredIn(String name) {

@@ -28,6 +28,7 @@ class RuleViolationsTest {
               Map.entry("every class belongs to a module", "UnlistedClass"),
               Map.entry("other modules use only the API and the SPI", "ExampleUsingInternals"),
               Map.entry("no package cycles", "CycleStart"),
+              Map.entry("no class cycles in keepers and the gateway", "GatewayPart"),
               Map.entry("pure code uses only pure code", "CoreUsingActor"),
               Map.entry("pure code uses only listed libraries", "KernelUsingLogger"),
               Map.entry("pure code uses no futures", "WireWithFuture"),

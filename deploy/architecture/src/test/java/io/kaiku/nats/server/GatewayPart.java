@@ -1,0 +1,4 @@
+package io.kaiku.nats.server;
+
+/** Violates the rule against cycles of classes. */
+record GatewayPart(GatewayWhole whole) {}

@@ -1,0 +1,4 @@
+package io.kaiku.nats.server;
+
+/** Closes the cycle of {@link GatewayPart}. */
+record GatewayWhole(GatewayPart part) {}
