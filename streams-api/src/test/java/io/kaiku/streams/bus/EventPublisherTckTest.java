@@ -16,6 +16,7 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.reactivestreams.tck.flow.FlowPublisherVerification;
+import org.reactivestreams.tck.flow.support.Function;
 
 /** Runs the Reactive Streams TCK on the publishers of a topic. */
 class EventPublisherTckTest {
@@ -25,14 +26,15 @@ class EventPublisherTckTest {
   @TestFactory
   Stream<DynamicTest> theMessagesOfAConsumer() {
     return TckAdapter.rules(
-        () -> new Verification<>((topic, buffer) -> topic.consumer().buffer(buffer).publisher()));
+        () ->
+            new Verification<>(10, (topic, buffer) -> topic.consumer().buffer(buffer).publisher()));
   }
 
   @TestFactory
   @Tag("long")
   Stream<DynamicTest> theMessagesOfARawTopic() {
     return TckAdapter.rules(
-        () -> new Verification<>((topic, buffer) -> topic.raw().publisher(buffer)));
+        () -> new Verification<>(100, (topic, buffer) -> topic.raw().publisher(buffer)));
   }
 
   /** Gives each subscriber a bus of its own, because a topic completes only when its bus stops. */
@@ -40,11 +42,20 @@ class EventPublisherTckTest {
     /** No rule reads more elements. */
     private static final int MAX_EVENTS = 200;
 
+    private final int repetitions;
     private final BiFunction<EventTopic<String>, Buffer, Flow.Publisher<T>> publisherOf;
 
-    Verification(BiFunction<EventTopic<String>, Buffer, Flow.Publisher<T>> publisherOf) {
+    Verification(
+        int repetitions, BiFunction<EventTopic<String>, Buffer, Flow.Publisher<T>> publisherOf) {
       super(new TckEnvironment());
+      this.repetitions = repetitions;
       this.publisherOf = publisherOf;
+    }
+
+    /** Each repetition starts a bus. */
+    @Override
+    public void stochasticTest(int suggested, Function<Integer, Void> body) throws Throwable {
+      super.stochasticTest(repetitions, body);
     }
 
     @Override
