@@ -67,7 +67,7 @@
     -->
     <test.concurrent>false</test.concurrent>
     <test.threads>2</test.threads>
-    <!-- Whether `mvn verify` builds all modules first, and then runs their tests side by side; see .mvn/session.bsh. -->
+    <!-- Whether Maven builds all modules first, and then runs their tests side by side; see .mvn/session.bsh. -->
     <test.pool>true</test.pool>
     <jacoco.agent />
     <jacoco.skip>true</jacoco.skip>
@@ -591,6 +591,8 @@
       <id>long</id>
       <properties>
         <test.tags>long</test.tags>
+        <!-- Many of them fill both cores, and would make those of other modules time out. -->
+        <test.pool>false</test.pool>
         <test.jvm />
         <test.unsafe />
         <test.timeout>15 m</test.timeout>
