@@ -118,6 +118,7 @@
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
+              <excludeTypes>pom</excludeTypes>
               <outputDirectory>${launcher.lib}</outputDirectory>
             </configuration>
           </execution>
