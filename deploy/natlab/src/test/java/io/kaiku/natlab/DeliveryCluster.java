@@ -2,11 +2,9 @@ package io.kaiku.natlab;
 
 import io.kaiku.interop.PeerProcess;
 import io.kaiku.lab.faults.BusSetup;
-import io.kaiku.lab.faults.WorkerCluster;
 import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.natlab.HostLayout.Host;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,7 +12,9 @@ import java.util.Map;
 import java.util.Objects;
 
 /** The services and relays on a {@link HostLayout}. */
-final class DeliveryCluster extends WorkerCluster<Host> {
+final class DeliveryCluster extends LabCluster<Host> {
+  static final int EVENT_BYTES = 128;
+
   final HostLayout layout;
   final DeliveryHistory history;
   private final String settings;
@@ -27,9 +27,9 @@ final class DeliveryCluster extends WorkerCluster<Host> {
    * @param settings the settings of all services, in HOCON
    */
   DeliveryCluster(HostLayout layout, Path directory, String settings) {
-    super(directory, Duration.ofMinutes(2));
+    super(directory);
     this.layout = layout;
-    this.history = new DeliveryHistory(historyFile());
+    this.history = new DeliveryHistory(this);
     this.settings = settings;
   }
 
@@ -53,15 +53,19 @@ final class DeliveryCluster extends WorkerCluster<Host> {
             .toList();
     var bus = new BusSetup(host.dataCentre(), "0.0.0.0:4001", seeds, null, settings);
     List<String> options = List.of("-Xmx1g", "-XX:+ExitOnOutOfMemoryError");
-    launch(
+    start(
         host,
-        Lab.javaCommand(host.namespace(), options, DeliveryProcess.class),
-        new DeliveryProcess.Setup(bus, host.equals(layout.publisher())));
+        host.namespace(),
+        options,
+        new Service.Setup(Service.Recording.BUFFERED, EVENT_BYTES, List.of(bus)),
+        "watch-network",
+        "watch-repairs",
+        host.equals(layout.publisher()) ? "await-subscribers 1" : "subscribe");
   }
 
   /** Returns whether a service runs, and its topic's {@code ready()} has completed. */
   boolean isReady(Host host) {
-    return isRunning(host) && on(host).state().has("ready");
+    return isRunning(host) && on(host).isIdle();
   }
 
   void killRelay(Host host) {
@@ -103,7 +107,7 @@ final class DeliveryCluster extends WorkerCluster<Host> {
   private boolean knows(Host host, Host other) {
     String id = on(other).text("peerId");
     return isReady(other)
-        && on(host).text("connected").contains(id)
+        && on(host).text("neighbours").contains(id)
         && (other.equals(layout.publisher()) || on(host).text("subscribers").contains(id));
   }
 }

@@ -137,7 +137,7 @@ enum DeliveryFault {
       trial.cluster.publisher().kill();
       trial.hold(1);
       Lab.require(
-          remote.stream().anyMatch(host -> filter.matchedBytes(host) > DeliveryProcess.EVENT_BYTES),
+          remote.stream().anyMatch(host -> filter.matchedBytes(host) > DeliveryCluster.EVENT_BYTES),
           "none of the publisher's last events was dropped");
     }
   }
@@ -153,7 +153,7 @@ enum DeliveryFault {
     try (var meter = PacketFilter.meter(candidates, senders)) {
       long before = trial.published();
       trial.hold(METER_SECONDS);
-      long payloadBytes = (trial.published() - before) * DeliveryProcess.EVENT_BYTES;
+      long payloadBytes = (trial.published() - before) * DeliveryCluster.EVENT_BYTES;
       Host busiest =
           candidates.stream().max(Comparator.comparingLong(meter::matchedBytes)).orElseThrow();
       Lab.require(

@@ -1,11 +1,11 @@
 package io.kaiku.natlab;
 
-import io.kaiku.harness.HistoryFile;
+import io.kaiku.lab.faults.History;
 import io.kaiku.lab.faults.HistoryEntry;
-import io.kaiku.lab.faults.TopicHistory;
+import io.kaiku.lab.faults.HistoryEntry.Kind;
+import io.kaiku.lab.faults.Traffic;
 import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.simkit.HistoryChecker.Verdict;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -16,13 +16,11 @@ import java.util.Map;
  * event that is repeated much later is detected too.
  */
 final class DeliveryHistory {
-  private final HistoryFile.Reader file;
-  private final TopicHistory topic = new TopicHistory();
+  private final Runnable reader;
+  private final History history = History.of(/* isOrdered= */ false);
 
   /** The subscribers that are ready, until they have been judged after their end. */
   private final Map<String, Totals> judged = new HashMap<>();
-
-  private long published;
 
   /**
    * What happened to a subscriber since the previous judgement.
@@ -55,16 +53,16 @@ final class DeliveryHistory {
   /** The counts at a subscriber's previous judgement, or when it became ready. */
   private record Totals(long published, long delivered, long missed, long repaired) {}
 
-  DeliveryHistory(Path file) {
-    this.file = new HistoryFile.Reader(file);
+  DeliveryHistory(LabCluster<?> cluster) {
+    reader = cluster.reader(this::record);
   }
 
   /** Reads what the services have recorded since the previous call. No publisher may be active. */
   List<Result> judge(List<WorkerHandle> services) {
-    file.readNew(line -> record(HistoryEntry.parse(line)));
+    reader.run();
     services.stream()
         .filter(WorkerHandle::hasEnded)
-        .forEach(service -> topic.cutOff(DeliveryProcess.senderOf(service.number)));
+        .forEach(service -> history.numbered.cutOff(service.name));
     List<Result> results = new ArrayList<>();
     for (WorkerHandle service : services) {
       Totals before = judged.remove(service.name);
@@ -76,9 +74,9 @@ final class DeliveryHistory {
   }
 
   private Result settle(WorkerHandle subscriber, Totals before) {
-    Verdict verdict = topic.verdictOf(subscriber.name);
+    Verdict verdict = history.numbered.verdictOf(subscriber.name);
     var now =
-        new Totals(published, verdict.delivered(), verdict.missed(), subscriber.get("repaired"));
+        new Totals(published(), verdict.delivered(), verdict.missed(), subscriber.get("repaired"));
     if (!subscriber.hasEnded()) {
       judged.put(subscriber.name, now);
     }
@@ -92,20 +90,13 @@ final class DeliveryHistory {
   }
 
   private void record(HistoryEntry entry) {
-    String service = entry.participant();
-    switch (entry.kind()) {
-      case JOINING -> topic.joining(service);
-      case JOINED -> {
-        topic.joined(service);
-        judged.put(service, new Totals(published, 0, 0, 0));
-      }
-      case SENT -> {
-        topic.sent(entry.event());
-        published++;
-      }
-      case HANDLED -> topic.delivered(service, entry.event());
-      case MISSED -> topic.missed(service, entry.value());
-      default -> throw new IllegalStateException("the history has the unexpected entry " + entry);
+    history.record(entry);
+    if (entry.kind() == Kind.JOINED) {
+      judged.put(entry.participant(), new Totals(published(), 0, 0, 0));
     }
+  }
+
+  private long published() {
+    return history.count(Kind.SENT, Traffic.NUMBERED);
   }
 }

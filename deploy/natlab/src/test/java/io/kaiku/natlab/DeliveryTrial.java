@@ -58,7 +58,7 @@ final class DeliveryTrial {
    * Runs the trial. Throws if events do not flow before the fault, or if the fault has no effect.
    */
   void run(DeliveryFault fault) {
-    publisher.send("rate " + rate);
+    publisher.send("rate NUMBERED " + rate);
     warmUp();
     Sample before = sample();
     fault.inject(this);
@@ -68,9 +68,9 @@ final class DeliveryTrial {
     }
     awaitCatchUp();
     drain();
-    if (publisher.get("failures") > 0) {
+    if (publisher.get("failed") > 0) {
       problems.add(
-          publisher.get("failures")
+          publisher.get("failed")
               + " publishes failed, the last with "
               + publisher.text("lastFailure"));
     }
@@ -83,7 +83,7 @@ final class DeliveryTrial {
 
   /** Returns the number of the publisher's latest event. */
   long published() {
-    return positionOf(publisher);
+    return publisher.get("sent");
   }
 
   /** Returns the highest event that the subscriber on a host has handled. */
@@ -154,7 +154,7 @@ final class DeliveryTrial {
    */
   private void drain() {
     if (!publisher.hasEnded()) {
-      publisher.send("rate 0");
+      publisher.send("pause");
       Lab.require(cluster.follow(DRAIN_TIMEOUT, publisher::isIdle), "the publisher is blocked");
     }
     BooleanSupplier drained =
@@ -178,15 +178,13 @@ final class DeliveryTrial {
     return published() - positionOf(subscriber) < rate;
   }
 
-  /** Returns the highest event of the publisher that a process has published or handled. */
+  /** Returns the highest event of the publisher that a process has handled. */
   private long positionOf(WorkerHandle service) {
-    return service.get(DeliveryProcess.positionField(publisher.number));
+    return Service.positionOf(service, publisher.name);
   }
 
   private Sample sample() {
     JsonNode state = publisher.state();
-    return new Sample(
-        state.path(DeliveryProcess.positionField(publisher.number)).asLong(),
-        state.path("nanos").asLong());
+    return new Sample(state.path("sent").asLong(), state.path("nanos").asLong());
   }
 }

@@ -22,6 +22,7 @@ import picocli.CommandLine.Option;
 final class DurableCase extends FaultCase {
   private static final int MAX_EVENTS = 2_000_000;
   private static final int MAX_RATE = 200_000;
+  private static final int MIN_EVENT_BYTES = 32;
   private static final int MAX_EVENT_BYTES = 65_536;
   private static final int UNSUPPORTED = 77;
 
@@ -83,8 +84,8 @@ final class DurableCase extends FaultCase {
         events >= 1_000 && events <= MAX_EVENTS, "--events must be 1000 to " + MAX_EVENTS);
     requireOption(rate >= 100 && rate <= MAX_RATE, "--rate must be 100 to " + MAX_RATE);
     requireOption(
-        eventBytes >= Long.BYTES && eventBytes <= MAX_EVENT_BYTES,
-        "--event-bytes must be 8 to " + MAX_EVENT_BYTES);
+        eventBytes >= MIN_EVENT_BYTES && eventBytes <= MAX_EVENT_BYTES,
+        "--event-bytes must be " + MIN_EVENT_BYTES + " to " + MAX_EVENT_BYTES);
     List<DurableFault> possible =
         Stream.of(DurableFault.values()).filter(fault -> fault.appliesTo(layout)).toList();
     requireOption(
@@ -147,8 +148,8 @@ final class DurableCase extends FaultCase {
   }
 
   private static void checkIdsWereRepeated(DurableCluster cluster) {
-    System.out.println(cluster.total("duplicates") + " events repeated an ID and were dropped.");
-    Lab.require(cluster.total("duplicates") > 0, "no event has repeated an ID; raise --rate");
+    System.out.println(cluster.total("deduplicated") + " events repeated an ID and were dropped.");
+    Lab.require(cluster.total("deduplicated") > 0, "no event has repeated an ID; raise --rate");
   }
 
   private void run(DurableFault fault, DurableCluster cluster) throws IOException {

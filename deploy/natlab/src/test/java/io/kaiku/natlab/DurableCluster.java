@@ -3,7 +3,7 @@ package io.kaiku.natlab;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.harness.Jvm;
 import io.kaiku.lab.faults.BusSetup;
-import io.kaiku.lab.faults.WorkerCluster;
+import io.kaiku.lab.faults.Participant;
 import io.kaiku.natlab.HostLayout.Addresses;
 import io.kaiku.natlab.HostLayout.Host;
 import io.kaiku.simkit.DurableHistoryChecker.Verdict;
@@ -21,8 +21,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The hosts, disks and processes of {@link DurableCase}. */
-final class DurableCluster extends WorkerCluster<DurableNode> {
-  static final String TOPIC = "orders";
+final class DurableCluster extends LabCluster<DurableNode> {
 
   private static final List<String> DATA_CENTRES = List.of("eu", "us", "ap");
   private static final int SLOW_RATE = 2_000;
@@ -36,7 +35,7 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
   private static final String ORDERED = "kaiku.durable.topic { deduplication-window = 1d }\n";
 
   private static final String CATALOGUE =
-      "kaiku.durable { catalogue.enabled = on, keep = [" + TOPIC + "] }\n";
+      "kaiku.durable { catalogue.enabled = on, keep = [" + Participant.DURABLE_TOPIC + "] }\n";
 
   final DurableLayout layout;
 
@@ -70,7 +69,7 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
     this.layout = layout;
 
     this.eventBytes = eventBytes;
-    this.history = new DurableHistory(new SharedHistory(historyFile()));
+    this.history = new DurableHistory(new HistoryRing(historyFile()));
     this.overrides = overrides;
     layout.keepers().forEach(this::addKeeper);
     DurableNode.CLIENTS.forEach(this::giveNewHost);
@@ -140,13 +139,13 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
   String membersCommand() {
     return keepers.stream()
         .map(keeper -> keeper.dataCentre() + " " + idOf(keeper))
-        .collect(Collectors.joining(" ", "members ", ""));
+        .collect(Collectors.joining(" ", "keeper members ", ""));
   }
 
   /** Makes a keeper the leader of the group, if there is one, until the next election. */
   void moveLeaderTo(DurableNode keeper) {
     if (layout.startsAsGroup()) {
-      reachPlan("prefer " + keeper.dataCentre());
+      reachPlan("keeper prefer " + keeper.dataCentre());
       awaitWholeGroup();
     }
   }
@@ -154,14 +153,13 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
   /** Waits until each member of the group, if there is one, has a vote and all events. */
   void awaitWholeGroup() {
     if (layout.startsAsGroup()) {
-      reachPlan("prefer");
+      reachPlan("keeper prefer");
     }
   }
 
   private void reachPlan(String command) {
 
-    on(DurableNode.KEEPER_AP).send(command);
-    await("the group has completed '" + command + "'", on(DurableNode.KEEPER_AP)::isIdle);
+    executeAll(List.of(DurableNode.KEEPER_AP), command);
   }
 
   /** Begins a new history. Its events have no IDs, which could repeat those of forgotten events. */
@@ -181,11 +179,12 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
       List<String> java = new ArrayList<>(List.of(wrapper));
       List<String> options = new ArrayList<>(JVM_OPTIONS);
       options.add("-Dkaiku.trust.home-service=keeper"); // Clients also act as the operator.
-      java.addAll(Lab.javaCommand(namespace, options, DurableProcess.class));
+      java.addAll(Lab.javaCommand(namespace, options, Service.class));
       var bus =
           new BusSetup(
               node.dataCentre(), "0.0.0.0:4001", List.of(), dataOf(node), settingsOf(node));
-      launch(node, java, new DurableProcess.Setup(bus, node, eventBytes));
+      launch(node, java, new Service.Setup(Service.Recording.RING, eventBytes, List.of(bus)));
+      node.commands().forEach(on(node)::send);
     }
     awaitStarted(nodes);
     setRate(rate);
@@ -200,10 +199,11 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
   /** Sets the events per second of all publishers together. */
   void setRate(int eventsPerSecond) {
     rate = eventsPerSecond;
-    String command = "rate " + (rate / DurableNode.PUBLISHERS.size()) + " " + usesIds;
+    List<String> commands =
+        List.of("ids " + usesIds, "rate DURABLE " + rate / DurableNode.PUBLISHERS.size());
     DurableNode.PUBLISHERS.stream()
         .filter(this::isRunning)
-        .forEach(publisher -> on(publisher).send(command));
+        .forEach(publisher -> commands.forEach(on(publisher)::send));
   }
 
   /**
@@ -226,8 +226,9 @@ final class DurableCluster extends WorkerCluster<DurableNode> {
     long ended = total("replays") + keepers.size();
     keepers.forEach(keeper -> on(keeper).send("replay"));
     for (boolean progresses = true; progresses && total("replays") < ended; ) {
-      long before = total("replayed");
-      progresses = follow(STALL, () -> total("replayed") > before || total("replays") == ended);
+      long before = total("replayedEvents");
+      progresses =
+          follow(STALL, () -> total("replayedEvents") > before || total("replays") == ended);
     }
     return keepers.stream().map(keeper -> history.judgeReplay(on(keeper).number)).toList();
   }

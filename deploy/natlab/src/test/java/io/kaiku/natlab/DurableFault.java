@@ -366,11 +366,11 @@ enum DurableFault {
     trial.publishUntil(1);
     trial.allowFailedPublishes(PUBLISHERS);
     cluster.keepers.forEach(keeper -> cluster.diskOf(keeper).leaveFree(ROOM_FOR_TOPIC_BYTES));
-    String refusal = cluster.execute(KEEPER_EU, "fill bulk").path("lastFailure").asText();
+    String refusal = cluster.execute(KEEPER_EU, "keeper fill bulk").path("refusal").asText();
     Lab.require(refusal.contains(FULL), "the filling has ended with " + refusal);
     cluster.keepers.forEach(keeper -> trial.awaitProblem(keeper, FULL));
     trial.awaitStall(OUTAGE);
-    cluster.execute(KEEPER_US, "delete bulk");
+    cluster.execute(KEEPER_US, "keeper delete bulk");
   }
 
   private static void partition(DurableTrial trial) {

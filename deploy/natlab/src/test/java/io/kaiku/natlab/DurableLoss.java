@@ -54,7 +54,7 @@ final class DurableLoss {
     } else {
       trial.awaitLogged(cluster.keepers, "acknowledged events");
     }
-    cluster.on(KEEPER_EU).send("give-up");
+    cluster.on(KEEPER_EU).send("keeper give-up");
   }
 
   /**

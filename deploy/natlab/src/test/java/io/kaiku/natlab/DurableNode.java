@@ -26,6 +26,17 @@ enum DurableNode {
     return !CLIENTS.contains(this);
   }
 
+  /**
+   * Returns the commands that give it its role. A fault of a store must not affect {@code live}.
+   */
+  List<String> commands() {
+    return isKeeper()
+        ? List.of("count live")
+        : PUBLISHERS.contains(this)
+            ? List.of("tick live", "keeper watch-status")
+            : List.of("consume billing");
+  }
+
   String dataCentre() {
     return toString().substring(name().indexOf('_') + 1);
   }

@@ -286,7 +286,7 @@ final class DurableTrial {
 
   /** On Linux, all processes share the clock of {@link System#nanoTime}. */
   private static boolean isLater(JsonNode status, long nanos) {
-    return status.has("nanos") && status.path("nanos").asLong() - nanos > 0;
+    return status.has("askedNanos") && status.path("askedNanos").asLong() - nanos > 0;
   }
 
   private static String problemOf(DurableNode keeper, JsonNode status) {

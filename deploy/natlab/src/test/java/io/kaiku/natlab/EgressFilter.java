@@ -1,7 +1,5 @@
 package io.kaiku.natlab;
 
-import io.kaiku.interop.PeerProcess;
-import java.util.List;
 
 /** nftables rules that let a host send only to its proxy, and count and drop every other packet. */
 final class EgressFilter {
@@ -54,10 +52,6 @@ final class EgressFilter {
   }
 
   private long packets(String counter) {
-    List<String> nft = List.of("ip", "netns", "exec", host, "nft", "--json");
-    return PeerProcess.start("nft", nft, "list", "counter", "inet", "egress", counter)
-        .await("the counter", output -> output.has("nftables"))
-        .findPath("packets")
-        .asLong(-1);
+    return Lab.nftList(host, "counter inet egress " + counter).findPath("packets").asLong(-1);
   }
 }

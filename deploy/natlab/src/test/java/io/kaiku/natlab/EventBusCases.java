@@ -1,10 +1,12 @@
 package io.kaiku.natlab;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.interop.PeerProcess;
-import java.util.LinkedHashMap;
+import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.History;
+import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -13,6 +15,8 @@ import picocli.CommandLine.Option;
  * may be lost, duplicated or reordered.
  */
 final class EventBusCases {
+  private static final int RATE = 50;
+
   private EventBusCases() {}
 
   /**
@@ -23,39 +27,35 @@ final class EventBusCases {
       name = "data-centres",
       description =
           "Three data centres behind NATs join through one seed; relays fail while events flow.")
-  static final class DataCentres implements Runnable {
+  static final class DataCentres extends FaultCase {
     @Override
-    public void run() {
+    public Integer call() throws IOException {
+      return runOnce(this::run);
+    }
+
+    private void run(LabCluster<String> cluster) {
       PeerProcess seed = Lab.relay(1);
       PeerProcess spare =
           Lab.kaiku(Lab.site(2, "public"), "relay", "--json", "--seed", Lab.tcp(1, seed));
-      List<PeerProcess> all =
-          List.of(
-              service(3, "port-restricted", "eu"),
-              service(4, "double", "us"),
-              service(5, "random", "ap"));
-      all.forEach(service -> service.command("publish 2"));
-      Lab.step(
-          "each has found both relays", () -> all.forEach(one -> awaitField(one, "relays", 2)));
-      Lab.step("events flow", () -> awaitEventFlow(all));
+      start(cluster, "eu", Lab.site(3, "port-restricted"), "", "45.1.0.2:4001");
+      start(cluster, "us", Lab.site(4, "double"), "", "45.1.0.2:4001");
+      start(cluster, "ap", Lab.site(5, "random"), "", "45.1.0.2:4001");
+      List<String> all = List.of("eu", "us", "ap");
+      publish(cluster, all);
+      Lab.step("each has found both relays", () -> cluster.awaitField(all, "relays", 2));
+      Lab.step("events flow", () -> awaitEventFlow(cluster, all));
       Lab.step(
           "eu and us have punched a hole, ap is relayed",
-          () -> awaitField(all.getFirst(), "relayed", 1));
+          () -> cluster.awaitField(List.of("eu"), "relayed", 1));
       seed.kill();
-      Lab.step("the seed is killed, events flow", () -> awaitEventFlow(all));
+      Lab.step("the seed is killed, events flow", () -> awaitEventFlow(cluster, all));
       Lab.kaiku("host1", "relay", "--json", "--seed", Lab.tcp(2, spare));
-      Lab.step("a new relay is found", () -> all.forEach(one -> awaitField(one, "relays", 2)));
-      awaitEventFlow(all);
+      Lab.step("a new relay is found", () -> cluster.awaitField(all, "relays", 2));
+      awaitEventFlow(cluster, all);
       Lab.sh("ip -n host2 link set eth0 down");
-      Lab.step(
-          "the other relay's link goes down",
-          () -> all.forEach(one -> awaitField(one, "relays", 1)));
-      awaitEventFlow(all);
-      verifyExactlyOnce(all);
-    }
-
-    private static PeerProcess service(int site, String nat, String name) {
-      return Lab.java(Lab.site(site, nat), EventBusProcess.class, name, "", "45.1.0.2:4001");
+      Lab.step("the other relay's link goes down", () -> cluster.awaitField(all, "relays", 1));
+      awaitEventFlow(cluster, all);
+      verifyExactlyOnce(cluster, all);
     }
   }
 
@@ -64,52 +64,53 @@ final class EventBusCases {
       name = "faults",
       description =
           "A NAT loses its mappings, changes its address, runs out of mappings and goes offline.")
-  static final class Faults implements Runnable {
+  static final class Faults extends FaultCase {
     @Option(names = "--quic", description = "Use QUIC instead of TCP.")
     private boolean quic;
 
     @Override
-    public void run() {
+    public Integer call() throws IOException {
+      return runOnce(this::run);
+    }
+
+    private void run(LabCluster<String> cluster) {
       String port = quic ? "/udp/4001/quic-v1" : "/tcp/4001";
       String listen = "kaiku.node.listen = [\"/ip4/0.0.0.0" + port + "\"]";
-      PeerProcess outside = Lab.java(Lab.site(1, "public"), EventBusProcess.class, "eu", listen);
-      outside.await("its start", PeerProcess.is("state"));
-      PeerProcess inside =
-          Lab.java(
-              Lab.site(2, "full-cone"),
-              EventBusProcess.class,
-              "us",
-              listen,
-              "/ip4/45.1.0.2" + port);
-      List<PeerProcess> both = List.of(outside, inside);
-      both.forEach(service -> service.command("publish 1"));
-      Lab.step("its public address is advertised", () -> awaitAdvertised(inside, "45.2.0.2", true));
-      awaitEventFlow(both);
+      start(cluster, "eu", Lab.site(1, "public"), listen);
+      cluster.await("eu has started", cluster.on("eu")::isIdle);
+      start(cluster, "us", Lab.site(2, "full-cone"), listen, "/ip4/45.1.0.2" + port);
+      List<String> both = List.of("eu", "us");
+      publish(cluster, both);
+      Lab.step(
+          "its public address is advertised", () -> awaitAdvertised(cluster, "45.2.0.2", true));
+      awaitEventFlow(cluster, both);
 
       Lab.sh("\"$LAB\" renumber 2");
-      Lab.step("the router has another address: events flow", () -> awaitEventFlow(both));
-      Lab.step("the new address is advertised", () -> awaitAdvertised(inside, "45.2.0.9", true));
-      Lab.step("the old address is withdrawn", () -> awaitAdvertised(inside, "45.2.0.2", false));
+      Lab.step("the router has another address: events flow", () -> awaitEventFlow(cluster, both));
+      Lab.step("the new address is advertised", () -> awaitAdvertised(cluster, "45.2.0.9", true));
+      Lab.step("the old address is withdrawn", () -> awaitAdvertised(cluster, "45.2.0.2", false));
 
       Lab.sh("\"$LAB\" site 2 random; \"$LAB\" forget 2");
-      Lab.step("the NAT assigns new ports to all flows: events flow", () -> awaitEventFlow(both));
+      Lab.step(
+          "the NAT assigns new ports to all flows: events flow",
+          () -> awaitEventFlow(cluster, both));
 
       Lab.sh(
           "ip netns exec router2 nft 'add chain lab full { type filter hook forward priority 0; ct"
               + " state new ct count over 3 drop; }'; \"$LAB\" forget 2");
       Lab.step(
           "the NAT does so again and allows only three flows: events flow",
-          () -> awaitEventFlow(both));
+          () -> awaitEventFlow(cluster, both));
 
       Lab.sh("ip -n router2 link set wan down");
       Lab.step(
           "the router's link goes down: both services detect it",
-          () -> both.forEach(one -> awaitField(one, "connected", 0)));
+          () -> cluster.awaitField(both, "connected", 0));
 
       // Renumbering restores the default route, which was deleted with the link.
       Lab.sh("ip -n router2 link set wan up; \"$LAB\" renumber 2");
-      Lab.step("the link comes back: events flow", () -> awaitEventFlow(both));
-      verifyExactlyOnce(both);
+      Lab.step("the link comes back: events flow", () -> awaitEventFlow(cluster, both));
+      verifyExactlyOnce(cluster, both);
     }
   }
 
@@ -118,110 +119,87 @@ final class EventBusCases {
    * events published during it.
    */
   @Command(name = "cable", description = "The link between two services on one LAN fails silently.")
-  static final class Cable implements Runnable {
+  static final class Cable extends FaultCase {
     @Override
-    public void run() {
+    public Integer call() throws IOException {
+      return runOnce(this::run);
+    }
+
+    private void run(LabCluster<String> cluster) {
       String host = Lab.site(1, "full-cone");
       Lab.sh("\"$LAB\" neighbour 1");
-      PeerProcess one =
-          Lab.java(
-              "neighbour1",
-              EventBusProcess.class,
-              "eu",
-              "kaiku.node.listen = [\"/ip4/0.0.0.0/tcp/4001\"]");
-      one.await("its start", PeerProcess.is("state"));
-      List<PeerProcess> both =
-          List.of(
-              one,
-              Lab.java(
-                  host,
-                  EventBusProcess.class,
-                  "us",
-                  "kaiku.node.listen = []",
-                  "/ip4/192.168.1.3/tcp/4001"));
-      both.forEach(service -> service.command("publish 1"));
-      awaitEventFlow(both);
+      start(cluster, "eu", "neighbour1", "kaiku.node.listen = [\"/ip4/0.0.0.0/tcp/4001\"]");
+      cluster.await("eu has started", cluster.on("eu")::isIdle);
+      start(cluster, "us", host, "kaiku.node.listen = []", "/ip4/192.168.1.3/tcp/4001");
+      List<String> both = List.of("eu", "us");
+      publish(cluster, both);
+      awaitEventFlow(cluster, both);
 
       for (String end : List.of(host, "neighbour1")) {
-        Lab.sh(
-            "ip netns exec "
-                + end
-                + " nft 'add table cut; add chain cut in { type filter hook input priority 0;"
-                + " policy drop; }'");
+        Lab.nft(
+            end,
+            "add table cut; add chain cut in { type filter hook input priority 0; policy drop; }");
       }
-      Lab.step(
-          "both services detect it",
-          () -> both.forEach(service -> awaitField(service, "connected", 0)));
+      Lab.step("both services detect it", () -> cluster.awaitField(both, "connected", 0));
 
       for (String end : List.of(host, "neighbour1")) {
         Lab.sh("ip netns exec " + end + " nft delete table cut");
       }
-      Lab.step("the link comes back: events flow", () -> awaitEventFlow(both));
-      verifyExactlyOnce(both);
+      Lab.step("the link comes back: events flow", () -> awaitEventFlow(cluster, both));
+      verifyExactlyOnce(cluster, both);
     }
   }
 
-  static void awaitAdvertised(PeerProcess service, String host, boolean advertised) {
-    Lab.awaitState(
-        service,
-        (advertised ? "advertised " : "withdrawn ") + host,
-        state -> state.path("addresses").asText().contains("/" + host + "/") == advertised);
+  /** Starts a service that is named like its data centre, and reports the state of its network. */
+  static void start(
+      LabCluster<String> cluster, String name, String namespace, String settings, String... seeds) {
+    var bus = new BusSetup(name, "", List.of(seeds), null, settings);
+    cluster.start(name, namespace, Lab.SMALL_JVM, Service.Setup.of(List.of(bus)), "watch-network");
   }
 
-  static void awaitField(PeerProcess service, String field, int value) {
-    Lab.awaitState(service, field + " = " + value, state -> state.path(field).asInt() == value);
+  /** Has all services subscribe, and publish once they know each other's subscriptions. */
+  private static void publish(LabCluster<String> cluster, List<String> services) {
+    cluster.executeAll(services, "subscribe");
+    cluster.executeAll(services, "await-subscribers " + (services.size() - 1));
+    cluster.executeAll(services, "rate NUMBERED " + RATE);
   }
 
-  /**
-   * Waits until each service has received what the other services have published so far, plus half
-   * a second of further events.
-   */
-  private static void awaitEventFlow(List<PeerProcess> services) {
-    for (var each : expected(services, true).entrySet()) {
-      int minimum = each.getValue() + 25 * (services.size() - 1);
-      Lab.awaitState(
-          each.getKey(), "handled " + minimum, state -> state.path("handled").asInt() >= minimum);
-    }
+  private static void awaitAdvertised(LabCluster<String> cluster, String host, boolean advertised) {
+    cluster.await(
+        host + (advertised ? " is advertised" : " is withdrawn"),
+        () -> cluster.on("us").text("addresses").contains("/" + host + "/") == advertised);
   }
 
-  private static void verifyExactlyOnce(List<PeerProcess> services) {
-    services.forEach(service -> service.command("pause"));
-    Map<PeerProcess, Integer> expected = expected(services, false);
+  /** Waits until each service has what all have published so far, plus half a second of events. */
+  private static void awaitEventFlow(LabCluster<String> cluster, List<String> services) {
+    Map<String, Long> sent =
+        services.stream()
+            .collect(Collectors.toMap(name -> name, name -> cluster.on(name).get("sent")));
+    sent.forEach(
+        (sender, count) ->
+            cluster.await(
+                "the events of " + sender + " flow",
+                () ->
+                    cluster.all(
+                        services,
+                        service -> Service.positionOf(service, sender) >= count + RATE / 2)));
+  }
+
+  private static void verifyExactlyOnce(LabCluster<String> cluster, List<String> services) {
+    cluster.executeAll(services, "pause");
+    var history = History.of(/* isOrdered= */ false);
+    Runnable reader = cluster.reader(history::record);
     Lab.step(
-        "all events were handled, once and in order: " + expected.values(),
+        "all " + cluster.total("sent") + " events were handled, once and in order",
         () ->
-            expected.forEach(
-                (service, count) -> {
-                  JsonNode state =
-                      Lab.awaitState(
-                          service,
-                          "handled " + count,
-                          latest -> latest.path("handled").asInt() == count);
-                  if (state.path("duplicates").asInt() + state.path("outOfOrder").asInt() > 0) {
-                    throw service.failed("handled events twice or out of order");
-                  }
+            cluster.awaitNone(
+                "all events have arrived",
+                () -> {
+                  reader.run();
+                  return history.numbered.verdicts().stream()
+                      .filter(verdict -> !verdict.isComplete())
+                      .map(String::valueOf)
+                      .toList();
                 }));
-  }
-
-  /**
-   * Waits until all services are publishing or all are paused, and returns for each service the
-   * number of events that the other services have published.
-   */
-  private static Map<PeerProcess, Integer> expected(
-      List<PeerProcess> services, boolean publishing) {
-    Map<PeerProcess, Integer> counts = new LinkedHashMap<>();
-    for (PeerProcess service : services) {
-      counts.put(
-          service,
-          Lab.awaitState(
-                  service,
-                  "publishing = " + publishing,
-                  state -> state.path("publishing").asBoolean() == publishing)
-              .path("published")
-              .asInt());
-    }
-    int all = counts.values().stream().mapToInt(count -> count).sum();
-    counts.replaceAll((service, own) -> all - own);
-    return counts;
   }
 }

@@ -93,6 +93,12 @@ abstract class FaultCase implements Callable<Integer> {
     return List.of();
   }
 
+  /** Runs a case that is one step on a cluster without a layout, and returns the exit code. */
+  final int runOnce(Action<LabCluster<String>> action) throws IOException {
+    runAll(LabCluster::new, List.of(new Step<>(spec.name(), action)));
+    return summarise();
+  }
+
   /** Prints the outcome of all steps, and returns the exit code. */
   final int summarise() {
     System.out.printf(Locale.ROOT, "%n%d passed, %d failed%n", passed, failed.size());

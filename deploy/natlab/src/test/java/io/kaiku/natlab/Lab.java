@@ -111,6 +111,18 @@ public final class Lab {
     PeerProcess.start("sh", List.of("sh", "-ec"), script).awaitSuccess();
   }
 
+  /** Runs commands of nftables in a namespace. */
+  static void nft(String namespace, String commands) {
+    sh("ip netns exec " + namespace + " nft '" + commands + "'");
+  }
+
+  /** Returns an object of nftables in a namespace, such as {@code counter TABLE NAME}. */
+  static JsonNode nftList(String namespace, String object) {
+    return PeerProcess.start(
+            "nft", List.of("ip", "netns", "exec", namespace, "nft", "--json", "list"), object)
+        .await(object, output -> output.has("nftables"));
+  }
+
   /** Starts the {@code kaiku} command in a namespace. */
   static PeerProcess kaiku(String namespace, String... arguments) {
     return java(namespace, io.kaiku.app.Main.class, arguments);
@@ -137,9 +149,8 @@ public final class Lab {
   static List<String> javaCommand(
       String namespace, List<String> options, String classPath, Class<?> main) {
     List<String> command = new ArrayList<>(List.of("ip", "netns", "exec", namespace));
-    command.add(Jvm.executable());
-    command.addAll(options);
-    command.addAll(List.of("-XX:-UsePerfData", "--enable-native-access=ALL-UNNAMED"));
+    command.addAll(Jvm.command(options));
+    command.add("-XX:-UsePerfData");
     command.addAll(List.of("-cp", classPath, main.getName()));
     return command;
   }
@@ -190,14 +201,14 @@ public final class Lab {
     System.out.println(JSON.<ObjectNode>valueToTree(fields).put("event", event));
   }
 
-  /** Prints a numbered and timed state ten times a second. For use in a child process. */
+  /** Prints a numbered state ten times a second. For use in a child process. */
   static void emitStates(Supplier<Map<String, ?>> fields) {
     var number = new AtomicLong();
     every(
         100,
         () -> {
           Map<String, Object> state = new HashMap<>(fields.get());
-          state.put("nanos", System.nanoTime());
+
           state.put("number", number.getAndIncrement());
           emit("state", state);
         });

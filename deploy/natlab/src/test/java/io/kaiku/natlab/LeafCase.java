@@ -300,20 +300,15 @@ final class LeafCase implements Callable<Integer> {
 
   /** Counts IPv4 in both directions. The kernel's own neighbour discovery is ARP and IPv6. */
   private static void startCounting() {
-    Lab.sh(
-        "ip netns exec "
-            + HOST
-            + " nft 'add table ip watch; add counter ip watch seen; add chain ip watch in { type"
-            + " filter hook input priority 0; counter name seen; }; add chain ip watch out { type"
-            + " filter hook output priority 0; counter name seen; }'");
+    Lab.nft(
+        HOST,
+        "add table ip watch; add counter ip watch seen; add chain ip watch in { type filter hook"
+            + " input priority 0; counter name seen; }; add chain ip watch out { type filter hook"
+            + " output priority 0; counter name seen; }");
   }
 
   private static JsonNode stopCounting() {
-    List<String> nft = List.of("ip", "netns", "exec", HOST, "nft", "--json");
-    JsonNode counter =
-        PeerProcess.start("nft", nft, "list", "counter", "ip", "watch", "seen")
-            .await("the counter", output -> output.has("nftables"))
-            .findPath("counter");
+    JsonNode counter = Lab.nftList(HOST, "counter ip watch seen").findPath("counter");
     Lab.sh("ip netns exec " + HOST + " nft delete table ip watch");
     return counter;
   }

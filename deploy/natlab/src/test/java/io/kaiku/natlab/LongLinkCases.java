@@ -2,13 +2,17 @@ package io.kaiku.natlab;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.interop.PeerProcess;
+import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.WorkerHandle;
 import io.kaiku.natlab.HostLayout.Host;
-import java.util.ArrayList;
+import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -16,7 +20,9 @@ import picocli.CommandLine.Option;
  * Cases that flood the bus between data centres. They report rates and latencies, and fail if an
  * event is lost or out of order, a publish or call fails, or a process runs out of heap.
  */
-abstract class LongLinkCases implements Runnable {
+abstract class LongLinkCases extends FaultCase {
+  private static final String PUBLISHER = "publisher";
+  private static final String SUBSCRIBER = "subscriber";
   private static final Host SENDER = new Host("publisher", "eu", "host1", "10.1.0.2");
   private static final Host RECEIVER = new Host("subscriber", "us", "host2", "10.2.0.2");
   private static final int ROUND_TRIP_MS = 80;
@@ -40,6 +46,20 @@ abstract class LongLinkCases implements Runnable {
       description = "TCP's algorithm, such as cubic or bbr (default: ${DEFAULT-VALUE}).")
   String congestionControl = "cubic";
 
+  LabCluster<String> cluster;
+
+  @Override
+  public final Integer call() throws IOException {
+    requireOption(seconds > 0 && warmUpSeconds > 0, "--seconds and --warm-up must be positive");
+    return runOnce(
+        created -> {
+          cluster = created;
+          run();
+        });
+  }
+
+  abstract void run();
+
   /** Compares one flooded topic with plain TCP. */
   @Command(
       name = "long-link",
@@ -53,30 +73,42 @@ abstract class LongLinkCases implements Runnable {
     private record Rates(double lossless, double lossy) {}
 
     @Override
-    public void run() {
+    void run() {
       createSites(2);
       // A faster link would measure the lab's forwarding and Linux's limit on send buffers.
       limitRate("router1", 200, ROUND_TRIP_MS);
-      Rates tcp;
-      try (PeerProcess sender = Lab.java(SENDER.namespace(), TcpFloodProcess.class)) {
-        sender.await("ready", PeerProcess.is("ready"));
-        try (var receiver =
-            Lab.java(RECEIVER.namespace(), TcpFloodProcess.class, SENDER.address())) {
-          tcp = measure(receiver);
-        }
+      Service.Setup noBus = Service.Setup.of(List.of());
+      cluster.start("tcp-sender", SENDER.namespace(), Lab.SMALL_JVM, noBus);
+      cluster.execute("tcp-sender", "flood send-tcp");
+      cluster.start(
+          "tcp-receiver",
+          RECEIVER.namespace(),
+          Lab.SMALL_JVM,
+          noBus,
+          "flood receive-tcp " + SENDER.address());
+      Rates tcp = measure("tcp-receiver");
+      // The sender would fail at the end of its connection, so it is ended first.
+      cluster.kill(List.of("tcp-sender", "tcp-receiver"));
+      if (hasBorders) {
+        String near = startBorder(SENDER, List.of());
+        String far = startBorder(RECEIVER, List.of("--seed=" + near));
+        startPublisher(List.of(LARGE_HEAP), 1, 1, near);
+        subscribe(
+            SUBSCRIBER, RECEIVER.namespace(), LARGE_HEAP, far, 1, List.of(RECEIVER.dataCentre()));
+      } else {
+        startFlood(List.of(LARGE_HEAP), 1, 1);
       }
-      Flood flood = hasBorders ? Flood.throughBorders() : Flood.start(LARGE_HEAP, 1, 1);
-      Rates bus = measure(flood.subscriber());
+      Rates bus = measure(SUBSCRIBER);
       if (hasBorders) {
         Lab.step("a dedicated socket joins the border nodes", LongLinkCases::requireTwoSockets);
       }
       compare("no loss", bus.lossless(), tcp.lossless());
       compare("0.1 % loss", bus.lossy(), tcp.lossy());
-      flood.finish();
+      finish();
     }
 
     /** Takes a new connection through both phases, because TCP's rate depends on its history. */
-    private Rates measure(PeerProcess receiver) {
+    private Rates measure(String receiver) {
       megabits(receiver, warmUpSeconds);
       double lossless = megabits(receiver, seconds);
       try (var filter = PacketFilter.periodicLoss(RECEIVER, PACKETS_PER_LOSS)) {
@@ -104,38 +136,31 @@ abstract class LongLinkCases implements Runnable {
       description = "Measures events and calls while another topic fills 100 Mbit/s over 80 ms.")
   static final class Sharing extends LongLinkCases {
     @Override
-    public void run() {
+    void run() {
       createSites(2);
       limitRate("router1", 100, ROUND_TRIP_MS);
-      Flood flood = Flood.start(LARGE_HEAP, 1, 1);
-      megabits(flood.subscriber(), 1);
-      int probes = (warmUpSeconds + seconds) * FloodPublisher.PROBES_PER_SECOND;
-      flood.publisher().command("probe " + probes);
-      megabits(flood.subscriber(), warmUpSeconds);
+      startFlood(List.of(LARGE_HEAP), 1, 1);
+      megabits(SUBSCRIBER, 1);
+      int probes = (warmUpSeconds + seconds) * FloodPart.PROBES_PER_SECOND;
+      cluster.execute(PUBLISHER, "flood probe " + probes);
+      megabits(SUBSCRIBER, warmUpSeconds);
       System.out.printf(
-          Locale.ROOT, "the flood delivers %.1f Mbit/s%n", megabits(flood.subscriber(), seconds));
-      printLatencies("events, one way", flood.subscriber(), probes);
-      printLatencies("calls, both ways", flood.publisher(), probes);
-      flood.finish();
+          Locale.ROOT, "the flood delivers %.1f Mbit/s%n", megabits(SUBSCRIBER, seconds));
+      printLatencies("events, one way", SUBSCRIBER, probes);
+      printLatencies("calls, both ways", PUBLISHER, probes);
+      finish();
     }
 
-    private void printLatencies(String kind, PeerProcess process, int probes) {
-      Predicate<JsonNode> latency = PeerProcess.is("latency");
-      await(process, "all probes have arrived", state -> process.events(latency).size() == probes);
-      long[] ms =
-          process.events(latency).stream()
-              .skip((long) warmUpSeconds * FloodPublisher.PROBES_PER_SECOND)
-              .mapToLong(event -> event.required("ms").asLong())
-              .sorted()
-              .toArray();
-      System.out.printf(
-          Locale.ROOT,
-          "%-16s  p50 %d ms  p90 %d ms  p99 %d ms  max %d ms%n",
-          kind,
-          ms[ms.length / 2],
-          ms[ms.length * 9 / 10],
-          ms[ms.length * 99 / 100],
-          ms[ms.length - 1]);
+    private void printLatencies(String kind, String process, int probes) {
+      cluster.awaitField(List.of(process), "probes", probes);
+      JsonNode nanos =
+          cluster
+              .execute(process, "flood latencies " + warmUpSeconds * FloodPart.PROBES_PER_SECOND)
+              .path("latencies");
+      System.out.println(
+          Stream.of("p50", "p90", "p99", "max")
+              .map(rank -> rank + " " + nanos.required(rank).asLong() / 1_000_000 + " ms")
+              .collect(Collectors.joining("  ", kind + ": ", "")));
     }
   }
 
@@ -151,7 +176,7 @@ abstract class LongLinkCases implements Runnable {
     private static final long GROWN_BYTES = 17 << 20;
 
     @Override
-    public void run() {
+    void run() {
       createSites(3);
       // A longer path and larger packets let a small machine fill eleven large windows.
       Lab.sh(
@@ -164,30 +189,29 @@ abstract class LongLinkCases implements Runnable {
             ip -n host$n link set eth0 mtu 9000
           done
           """);
-      Flood flood = Flood.start("-Xmx256m", TOPICS, NEIGHBOURS + 1);
+      String seed =
+          startFlood(
+              List.of("-Xmx256m", "-D" + Service.SAMPLES_GAUGES + "=true"), TOPICS, NEIGHBOURS + 1);
+      WorkerHandle publisher = cluster.on(PUBLISHER);
+      publisher.send("flood watch-memory");
       List<String> labels = IntStream.range(0, NEIGHBOURS).mapToObj(i -> "dc" + i).toList();
-      PeerProcess neighbours = subscribe("host3", "-Xmx3g", flood.publisher(), TOPICS, labels);
-      long pid = neighbours.await("ready", PeerProcess.is("ready")).required("pid").asLong();
-      megabits(flood.subscriber(), warmUpSeconds);
-      JsonNode grown =
-          await(
-              flood.publisher(),
-              "the windows have grown",
-              state -> state.required("heldBytes").asLong() >= GROWN_BYTES);
-
-      Lab.sh("kill -STOP " + pid);
+      subscribe("neighbours", "host3", "-Xmx3g", seed, TOPICS, labels);
+      megabits(SUBSCRIBER, warmUpSeconds);
+      cluster.await("the windows have grown", () -> publisher.get("heldBytes") >= GROWN_BYTES);
+      long heldBytes = publisher.get("heldBytes");
+      cluster.signal("STOP", List.of("neighbours"));
       double sum = 0;
       for (int second = 0; second < seconds; second++) {
-        flood.publisher().command("collect");
-        sum += megabits(flood.subscriber(), 1);
+        publisher.send("flood collect");
+        sum += megabits(SUBSCRIBER, 1);
       }
-      JsonNode last = flood.finish();
+      finish();
       System.out.printf(
           Locale.ROOT,
           "the links held %d MiB when they stalled; then the live heap was at most %d of 256 MiB,"
               + " and the healthy subscriber received %.1f Mbit/s%n",
-          grown.required("heldBytes").asLong() >> 20,
-          last.required("maxLiveBytes").asLong() >> 20,
+          heldBytes >> 20,
+          publisher.get("maxLiveBytes") >> 20,
           sum / seconds);
     }
   }
@@ -198,73 +222,82 @@ abstract class LongLinkCases implements Runnable {
       description = "A flood has no gap on a new link of 400 ms, alone or beside a near one.")
   static final class SlowStart extends LongLinkCases {
     @Override
-    public void run() {
+    void run() {
       createSites(2);
       Lab.sh("\"$LAB\" delay 200");
-      Flood flood = Flood.start("-Xmx256m", 1, 1);
-      Lab.step("the only subscriber has no gap", () -> megabits(flood.subscriber(), seconds));
+      String seed = startFlood(List.of("-Xmx256m"), 1, 1);
+      Lab.step("the only subscriber has no gap", () -> megabits(SUBSCRIBER, seconds));
       for (Host host : List.of(SENDER, RECEIVER)) {
         List<String> sites = List.of(host.dataCentre());
-        PeerProcess added = subscribe(host.namespace(), LARGE_HEAP, flood.publisher(), 1, sites);
+        String added = "added-" + host.dataCentre();
+        subscribe(added, host.namespace(), LARGE_HEAP, seed, 1, sites);
         Lab.step("a further one in " + sites + " has no gap", () -> megabits(added, seconds));
       }
-      flood.finish();
+      finish();
     }
   }
 
-  /** A publisher, and the subscriber that must receive all of its events. */
-  private record Flood(PeerProcess publisher, PeerProcess subscriber) {
-    static Flood start(String heap, int topics, int subscribers) {
-      PeerProcess publisher =
-          java(
-              SENDER.namespace(),
-              heap,
-              FloodPublisher.class,
-              List.of("" + topics, "" + subscribers));
-      List<String> labels = List.of(RECEIVER.dataCentre());
-      return new Flood(
-          publisher, subscribe(RECEIVER.namespace(), LARGE_HEAP, publisher, topics, labels));
-    }
+  /** Starts the publisher and the subscriber that must receive all events. Returns their seed. */
+  final String startFlood(List<String> options, int topics, int subscribers) {
+    startPublisher(options, topics, subscribers);
+    String seed =
+        "/ip4/" + SENDER.address() + "/tcp/4001/p2p/" + cluster.on(PUBLISHER).text("peerId");
+    subscribe(
+        SUBSCRIBER, RECEIVER.namespace(), LARGE_HEAP, seed, topics, List.of(RECEIVER.dataCentre()));
+    return seed;
+  }
 
-    /** Starts a border node on the host of each service, and the services behind them. */
-    static Flood throughBorders() {
-      String near = startBorder(SENDER, List.of());
-      String far = startBorder(RECEIVER, List.of("--seed=" + near));
-      return new Flood(
-          java(SENDER.namespace(), LARGE_HEAP, FloodPublisher.class, List.of("1", "1", near)),
-          java(
-              RECEIVER.namespace(),
-              LARGE_HEAP,
-              FloodSubscriber.class,
-              List.of(far, "1", RECEIVER.dataCentre())));
-    }
+  final void startPublisher(List<String> options, int topics, int subscribers, String... seeds) {
+    var bus = new BusSetup(SENDER.dataCentre(), "0.0.0.0:4001", List.of(seeds), null, "");
+    cluster.start(
+        PUBLISHER, SENDER.namespace(), exitingWithoutHeap(options), Service.Setup.of(List.of(bus)));
+    cluster.execute(PUBLISHER, "flood start " + topics + " " + subscribers);
+  }
 
-    private static String startBorder(Host host, List<String> seeds) {
-      String address = "/ip4/" + host.address() + "/tcp/" + BORDER_PORT;
-      List<String> arguments = new ArrayList<>(List.of("node", "--border", "--json"));
-      arguments.addAll(
-          List.of(
-              "--data-centre=" + host.dataCentre(),
-              "--listen=" + address,
-              "--announce=" + address));
-      arguments.addAll(seeds);
-      return address
-          + "/p2p/"
-          + java(host.namespace(), LARGE_HEAP, io.kaiku.app.Main.class, arguments).peerId();
-    }
+  /** Starts a process with a subscribing bus for each of some data centres. */
+  final void subscribe(
+      String name,
+      String namespace,
+      String heap,
+      String seed,
+      int topics,
+      List<String> dataCentres) {
+    List<BusSetup> buses =
+        dataCentres.stream()
+            .map(place -> new BusSetup(place, "", List.of(seed), null, ""))
+            .toList();
+    cluster.start(
+        name,
+        namespace,
+        exitingWithoutHeap(List.of(heap)),
+        Service.Setup.of(buses),
+        "flood serve-probes",
+        "flood receive " + topics + " " + buses.size());
+  }
 
-    /** Ends the flood, waits for all of its events, and returns the publisher's last state. */
-    JsonNode finish() {
-      publisher.command("finish");
-      long total =
-          await(publisher, "finished", state -> state.path("total").asLong() > 0)
-              .required("total")
-              .asLong();
-      Lab.step(
-          "all " + total + " events have arrived in order",
-          () -> await(subscriber, total + " events", state -> received(state) == total));
-      return await(publisher, "running", state -> true);
-    }
+  private static String startBorder(Host host, List<String> seeds) {
+    String address = "/ip4/" + host.address() + "/tcp/" + BORDER_PORT;
+    List<String> command =
+        Lab.javaCommand(
+            host.namespace(), exitingWithoutHeap(List.of(LARGE_HEAP)), io.kaiku.app.Main.class);
+    command.addAll(List.of("node", "--border", "--json", "--data-centre=" + host.dataCentre()));
+    command.addAll(List.of("--listen=" + address, "--announce=" + address));
+    command.addAll(seeds);
+    return address + "/p2p/" + PeerProcess.start("border", command).peerId();
+  }
+
+  private static List<String> exitingWithoutHeap(List<String> options) {
+    return Stream.concat(options.stream(), Stream.of("-XX:+ExitOnOutOfMemoryError")).toList();
+  }
+
+  /** Ends the flood, and waits for all of its events. */
+  final void finish() {
+    cluster.execute(PUBLISHER, "flood end");
+    cluster.await("the flood has ended", () -> cluster.on(PUBLISHER).get("total") > 0);
+    long total = cluster.on(PUBLISHER).get("total");
+    Lab.step(
+        "all " + total + " events have arrived in order",
+        () -> cluster.awaitField(List.of(SUBSCRIBER), "received", total));
   }
 
   /**
@@ -280,7 +313,7 @@ abstract class LongLinkCases implements Runnable {
   }
 
   final void createSites(int count) {
-    Lab.require(seconds > 0 && warmUpSeconds > 0, "--seconds and --warm-up must be positive");
+
     for (int site = 1; site <= count; site++) {
       String route = "default via 10." + site + ".0.1 congctl " + congestionControl;
       Lab.sh("ip -n " + Lab.site(site, "private") + " route change " + route);
@@ -297,50 +330,17 @@ abstract class LongLinkCases implements Runnable {
         "the link has " + megabits + " Mbit/s and buffers " + bufferBytes + " bytes");
   }
 
-  private static PeerProcess subscribe(
-      String namespace, String heap, PeerProcess publisher, int topics, List<String> dataCentres) {
-    String seed = "/ip4/" + SENDER.address() + "/tcp/4001/p2p/" + publisher.peerId();
-    List<String> arguments = new ArrayList<>(List.of(seed, "" + topics));
-    arguments.addAll(dataCentres);
-    return java(namespace, heap, FloodSubscriber.class, arguments);
-  }
-
-  private static PeerProcess java(
-      String namespace, String heap, Class<?> main, List<String> arguments) {
-    return PeerProcess.start(
-        main.getSimpleName(),
-        Lab.javaCommand(namespace, List.of(heap, "-XX:+ExitOnOutOfMemoryError"), main),
-        arguments.toArray(String[]::new));
-  }
-
   /** Waits for the first event and then for some seconds, and returns their payload in Mbit/s. */
-  private static double megabits(PeerProcess receiver, int seconds) {
-    JsonNode first = await(receiver, "receiving", state -> received(state) > 0);
-    JsonNode last = first;
-    for (int second = 1; second <= seconds; second++) {
-      long endNanos = nanos(first) + TimeUnit.SECONDS.toNanos(second);
-      last = await(receiver, "running", state -> nanos(state) - endNanos >= 0);
-    }
-    double bits = 8.0 * FloodPublisher.EVENT_BYTES * (double) (received(last) - received(first));
-    return 1_000 * bits / (double) (nanos(last) - nanos(first));
-  }
-
-  /** Waits for a state, and fails as soon as the process reports a failure. */
-  private static JsonNode await(
-      PeerProcess process, String description, Predicate<JsonNode> matcher) {
-    Predicate<JsonNode> failed = state -> !state.path("failure").asText().isEmpty();
-    JsonNode state = Lab.awaitState(process, description, failed.or(matcher));
-    if (failed.test(state)) {
-      throw process.failed("has failed");
-    }
-    return state;
-  }
-
-  private static long received(JsonNode state) {
-    return state.required("received").asLong();
-  }
-
-  private static long nanos(JsonNode state) {
-    return state.required("nanos").asLong();
+  final double megabits(String receiver, int duration) {
+    cluster.await(receiver + " receives events", () -> cluster.on(receiver).get("received") > 0);
+    JsonNode first = cluster.on(receiver).state();
+    cluster.hold(Duration.ofSeconds(duration));
+    JsonNode last = cluster.on(receiver).state();
+    ToDoubleFunction<String> rise =
+        field -> last.required(field).asLong() - first.required(field).asLong();
+    return 8_000.0
+        * FloodPart.EVENT_BYTES
+        * rise.applyAsDouble("received")
+        / rise.applyAsDouble("nanos");
   }
 }

@@ -1,12 +1,21 @@
 package io.kaiku.natlab;
 
+import io.kaiku.lab.faults.History;
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.HistoryEntry.Kind;
+import io.kaiku.lab.faults.Owners;
+import io.kaiku.lab.faults.OwnersHistory;
+import io.kaiku.lab.faults.Traffic;
 import io.kaiku.lab.faults.WorkerHandle;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -21,20 +30,30 @@ final class OwnersTrial {
   private static final List<String> REPLICAS = List.of("us-1", "eu-1", "eu-2");
 
   private final ReplicatedCluster cluster;
-  private final OwnersHistory history;
+  private final Runnable reader;
+  private final History history = History.of(/* isOrdered= */ false);
+  private final OwnersHistory owners = new OwnersHistory();
+
+  /** The keys that have answered since this set was cleared. */
+  private final Set<String> answered = new HashSet<>();
+
+  /** Each timer that has fired, with its due time. */
+  private final Set<String> fired = new HashSet<>();
+
+  private final List<Long> delaysMs = new ArrayList<>();
 
   OwnersTrial(ReplicatedCluster cluster) {
     this.cluster = cluster;
-    history = new OwnersHistory(cluster.historyFile());
+    reader = cluster.reader(this::record);
     cluster.startBorders();
     cluster.startKeeper(KEEPER);
-    cluster.execute(KEEPER, "tables " + OwnersService.STATE + " " + OwnersService.TIMERS);
-    cluster.startService(CALLER, OwnersService.class, Lab.SMALL_JVM);
+    cluster.execute(KEEPER, "keeper tables");
+    cluster.startService(CALLER, Lab.SMALL_JVM);
   }
 
   void injectFaults() {
     REPLICAS.forEach(this::start);
-    cluster.execute(CALLER, "call");
+    cluster.execute(CALLER, "owner call");
     settle();
     Lab.step("a pause of 2 s moves and reports nothing", this::pause);
 
@@ -44,11 +63,11 @@ final class OwnersTrial {
     settle();
 
     String frozen = leader();
-    history.frozen.add(cluster.on(frozen).name);
+    owners.frozen.add(cluster.on(frozen).name);
     cluster.signal("STOP", List.of(frozen));
     awaitTakeOver("SIGSTOP", frozen, "10", "12");
     cluster.signal("CONT", List.of(frozen));
-    String outcome = cluster.execute(frozen, "write-late").path("lateWrite").asText();
+    String outcome = cluster.execute(frozen, "owner write-late").path("lateWrite").asText();
     Lab.require(!outcome.equals("stored"), "the table has taken a write of the frozen leader");
     System.out.println("  its late write has failed: " + outcome);
     settle();
@@ -60,21 +79,52 @@ final class OwnersTrial {
     settle();
 
     Lab.step("a rolling restart fails no call, and repeats no timer", this::restartAll);
-    cluster.execute(CALLER, "rest");
-    cluster.await("all timers have fired", () -> history.update().waiting.isEmpty());
+    cluster.execute(CALLER, "pause");
+    cluster.await("all timers have fired", () -> update().verdictOn(Traffic.TIMER).lost() == 0);
     System.out.printf(
         Locale.ROOT,
         "  %d calls were answered and %d have an unknown outcome; %d timers have fired, %d of them"
             + " again%n",
-        history.count("answered"),
-        history.count("unknown"),
-        history.count("fired"),
-        history.count("repeated"));
+        history.count(Kind.ACKNOWLEDGED, Traffic.ENTITY),
+        failedCalls(),
+        delaysMs.size(),
+        repeatedTimers());
+  }
+
+  private void record(HistoryEntry entry) {
+    history.record(entry);
+    owners.record(entry);
+    if (entry.kind() == Kind.ACKNOWLEDGED && entry.traffic() == Traffic.ENTITY) {
+      answered.add(entry.event().target());
+    } else if (entry.kind() == Kind.HANDLED && entry.traffic() == Traffic.TIMER) {
+      fired.add(entry.event() + " " + entry.offset());
+      delaysMs.add(entry.value());
+    }
+  }
+
+  /** Reads the new entries, and throws at a violation. */
+  private History update() {
+    reader.run();
+    List<String> violations = owners.takeViolations();
+    Lab.require(violations.isEmpty(), violations.toString());
+    Lab.require(history.verdictOn(Traffic.ENTITY).repeated() == 0, "a call has run twice");
+    Lab.require(
+        history.count(Kind.REFUSED, Traffic.ENTITY) == 0, "a call has not waited for its owner");
+    Lab.require(history.count(Kind.FAILED, Traffic.TIMER) == 0, "a timer was not scheduled");
+    return history;
+  }
+
+  private long failedCalls() {
+    return update().count(Kind.FAILED, Traffic.ENTITY);
+  }
+
+  private int repeatedTimers() {
+    return delaysMs.size() - fired.size();
   }
 
   private void start(String replica) {
-    cluster.startService(replica, OwnersService.class, Lab.SMALL_JVM);
-    cluster.execute(replica, "own");
+    cluster.startService(replica, Lab.SMALL_JVM);
+    cluster.execute(replica, "owner own");
   }
 
   private String leader() {
@@ -105,8 +155,14 @@ final class OwnersTrial {
   }
 
   private void awaitAnswers() {
-    history.update().answered.clear();
-    cluster.await("all keys answer", () -> history.update().answered.size() == OwnersService.KEYS);
+    update();
+    answered.clear();
+    cluster.await(
+        "all keys answer",
+        () -> {
+          update();
+          return answered.size() == Owners.ENTITIES.size();
+        });
   }
 
   private void pause() {
@@ -122,7 +178,7 @@ final class OwnersTrial {
     Lab.require(
         !isNoticed && !cluster.follow(Duration.ofSeconds(3), hasChanged),
         "the pause was taken for a crash");
-    Lab.require(history.update().count("unknown") == 0, "a call has failed");
+    Lab.require(failedCalls() == 0, "a call has failed");
   }
 
   private void awaitTakeOver(String fault, String victim, String reportTarget, String target) {
@@ -157,8 +213,8 @@ final class OwnersTrial {
   }
 
   private void restartAll() {
-    int unknown = history.update().count("unknown");
-    int repeated = history.count("repeated");
+    long unknown = failedCalls();
+    int repeated = repeatedTimers();
     for (int i = 0; i < REPLICAS.size(); i++) {
       String replica = leader();
       cluster.on(replica).send("stop");
@@ -167,15 +223,15 @@ final class OwnersTrial {
       start(replica);
       settle();
     }
-    Lab.require(history.count("unknown") == unknown, "a call has failed");
-    Lab.require(history.count("repeated") == repeated, "a timer was repeated");
+    Lab.require(failedCalls() == unknown, "a call has failed");
+    Lab.require(repeatedTimers() == repeated, "a timer was repeated");
   }
 
   /** Gives one replica 100,000 entities, and then another a million timers. */
   void fill() {
     WorkerHandle replica = startAlone("-Xmx256m");
-    Lab.step("100,000 entities are active", () -> cluster.execute(CALLER, "activate 100000"));
-    cluster.execute("eu-1", "measure");
+    Lab.step("100,000 entities are active", () -> cluster.execute(CALLER, "owner activate 100000"));
+    cluster.execute("eu-1", "owner measure");
     Lab.require(
         replica.get("entities") == 100_000, "only " + replica.get("entities") + " are left");
     System.out.println("  the replica uses " + replica.get("heapMiB") + " of 256 MiB");
@@ -183,25 +239,30 @@ final class OwnersTrial {
 
     replica = startAlone("-Xmx512m");
     printIdleTime("without timers");
-    Lab.step("1,000,000 timers wait", () -> cluster.execute(CALLER, "wait 1000000"));
+    Lab.step("1,000,000 timers wait", () -> cluster.execute(CALLER, "owner wait 1000000"));
     for (int round = 0; round < 2; round++) {
-      cluster.execute(CALLER, "due 2000");
-      cluster.await("the due timers have fired", () -> cluster.on("eu-1").get("fired") >= 2_000);
-      cluster.execute("eu-1", "measure");
+      cluster.execute(CALLER, "owner due 2000");
+      cluster.await(
+          "the due timers have fired",
+          () -> {
+            update();
+            return delaysMs.size() >= 2_000;
+          });
+      cluster.execute("eu-1", "owner measure");
       System.out.println(
           "  2,000 have fired with a p99 of "
-              + replica.get("p99Ms")
+              + delaysMs.stream().sorted().toList().get(delaysMs.size() * 99 / 100)
               + " ms (target 1,000); the replica uses "
               + replica.get("heapMiB")
               + " MiB");
+      delaysMs.clear();
     }
-    history.update();
     printIdleTime("with the timers");
   }
 
   private WorkerHandle startAlone(String heap) {
-    cluster.startService("eu-1", OwnersService.class, List.of(heap));
-    cluster.execute("eu-1", "own");
+    cluster.startService("eu-1", List.of(heap));
+    cluster.execute("eu-1", "owner own");
     cluster.await("it owns all keys", () -> cluster.on("eu-1").get("buckets") == Long.SIZE);
     return cluster.on("eu-1");
   }

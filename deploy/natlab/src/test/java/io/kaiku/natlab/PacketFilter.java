@@ -1,7 +1,6 @@
 package io.kaiku.natlab;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kaiku.interop.PeerProcess;
 import io.kaiku.natlab.HostLayout.Host;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -95,9 +94,6 @@ final class PacketFilter implements AutoCloseable {
   }
 
   private static JsonNode counter(Host host, String name) {
-    List<String> nft = List.of("ip", "netns", "exec", host.namespace(), "nft", "--json");
-    return PeerProcess.start("nft", nft, "list", "counter", "fault", name)
-        .await("the counter", output -> output.has("nftables"))
-        .findPath("counter");
+    return Lab.nftList(host.namespace(), "counter fault " + name).findPath("counter");
   }
 }

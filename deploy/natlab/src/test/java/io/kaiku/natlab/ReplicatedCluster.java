@@ -1,8 +1,8 @@
 package io.kaiku.natlab;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.lab.faults.BusSetup;
-import io.kaiku.lab.faults.WorkerCluster;
 import io.kaiku.natlab.HostLayout.Host;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * process for each keeper, and one for its services, which is named like the site. The second node
  * of a site is left to a {@link SourceProcess}.
  */
-final class ReplicatedCluster extends WorkerCluster<String> {
+final class ReplicatedCluster extends LabCluster<String> {
   final SiteNetwork network;
 
   private final SiteNodes nodes;
@@ -45,22 +45,23 @@ final class ReplicatedCluster extends WorkerCluster<String> {
   }
 
   private void startProcesses() {
-    startBorders();
+    network.sites.forEach(site -> nodes.start(borderOf(site)));
     List<String> all = new ArrayList<>(network.sites);
     for (String site : network.sites) {
 
       keepersIn(site).forEach(this::startKeeper);
       all.addAll(keepersIn(site));
       List<BusSetup> buses =
-          IntStream.range(0, SiteProcess.SERVICES)
+          IntStream.range(0, SitePart.SERVICES)
               .mapToObj(i -> busOf(site, i, null, nodes.trustOf("service")))
               .toList();
-      launchIn(
-          network.servicesIn(site),
+      start(
           site,
-          ReplicatedService.class,
-          new SiteProcess.Setup(site, buses));
+          network.servicesIn(site).namespace(),
+          options,
+          new Service.Setup(Service.Recording.BUFFERED, 0, buses));
     }
+    nodes.awaitStarted();
     awaitStarted(all);
   }
 
@@ -69,7 +70,7 @@ final class ReplicatedCluster extends WorkerCluster<String> {
     awaitKeepers(first);
     execute(
         first,
-        "found "
+        "keeper found "
             + keepersIn(site).stream()
                 .map(keeper -> on(keeper).text("peerId"))
                 .collect(Collectors.joining(" ")));
@@ -77,20 +78,20 @@ final class ReplicatedCluster extends WorkerCluster<String> {
         "the group of " + site + " is complete",
         () ->
             keepersIn(site).stream()
-                .allMatch(keeper -> execute(keeper, "health").path("healthy").asBoolean()));
+                .allMatch(keeper -> execute(keeper, "keeper health").path("healthy").asBoolean()));
   }
 
   private void declare() {
     String keeper = keepersIn("eu").getFirst();
     awaitKeepers(keeper);
-    execute(keeper, "declare " + ReplicatedService.TOPIC + " " + String.join(" ", network.sites));
+    execute(keeper, "keeper replicate " + String.join(" ", network.sites));
   }
 
   private void awaitKeepers(String observer) {
     await(
         "all keepers are known",
         () ->
-            execute(observer, "keepers").path("keepers").asInt()
+            execute(observer, "keeper count").path("keepers").asInt()
                 == keepersPerSite * network.sites.size());
   }
 
@@ -102,12 +103,9 @@ final class ReplicatedCluster extends WorkerCluster<String> {
             + "kaiku.durable.catalogue { enabled = on, await-group = "
             + (keepersPerSite > 1)
             + " }";
-    int portOffset = SiteProcess.SERVICES + keepersIn(site).indexOf(keeper);
-    launchIn(
-        network.servicesIn(site),
-        keeper,
-        ReplicatedKeeper.class,
-        busOf(site, portOffset, directory.resolve(keeper), settings));
+    int portOffset = SitePart.SERVICES + keepersIn(site).indexOf(keeper);
+    BusSetup bus = busOf(site, portOffset, directory.resolve(keeper), settings);
+    start(keeper, network.servicesIn(site).namespace(), options, Service.Setup.of(List.of(bus)));
   }
 
   /** Starts the border nodes, and waits for them. */
@@ -117,19 +115,20 @@ final class ReplicatedCluster extends WorkerCluster<String> {
   }
 
   /** Starts a process with one bus in the site with which its name begins, and waits for it. */
-  void startService(String name, Class<?> main, List<String> jvmOptions) {
+  void startService(String name, List<String> jvmOptions) {
     String site = name.substring(0, name.indexOf('-'));
-    int portOffset = SiteProcess.SERVICES + keepersPerSite + processes().size();
-    launch(
-        name,
-        Lab.javaCommand(network.servicesIn(site).namespace(), jvmOptions, main),
-        busOf(site, portOffset, null, nodes.trustOf("service")));
+    int portOffset = SitePart.SERVICES + keepersPerSite + processes().size();
+    BusSetup bus = busOf(site, portOffset, null, nodes.trustOf("service"));
+    start(name, network.servicesIn(site).namespace(), jvmOptions, Service.Setup.of(List.of(bus)));
     awaitStarted(List.of(name));
   }
 
   /** Starts a NATS server for a site, and returns the name of its process. */
   String startNats(String site, SourceProcess.Setup setup) {
-    launchIn(network.nodesIn(site).getLast(), site + "-nats", SourceProcess.class, setup);
+    launch(
+        site + "-nats",
+        Lab.javaCommand(network.nodesIn(site).getLast().namespace(), options, SourceProcess.class),
+        setup);
     awaitStarted(List.of(site + "-nats"));
     return site + "-nats";
   }
@@ -139,9 +138,17 @@ final class ReplicatedCluster extends WorkerCluster<String> {
     return IntStream.rangeClosed(1, keepersPerSite).mapToObj(i -> site + "-keeper-" + i).toList();
   }
 
+  /**
+   * Returns the status of the topic at the services of a site, or of the stream at a NATS server.
+   */
+  JsonNode statusAt(String process) {
+    return execute(process, process.endsWith("-nats") ? "status orders" : "keeper status")
+        .path("status");
+  }
+
   /** Returns the keeper that leads in a site. */
   String leaderIn(String site) {
-    String id = execute(site, "status").path("leader").asText();
+    String id = statusAt(site).path("leader").asText();
     return keepersIn(site).stream()
         .filter(keeper -> on(keeper).text("peerId").equals(id))
         .findAny()
@@ -168,10 +175,6 @@ final class ReplicatedCluster extends WorkerCluster<String> {
 
   private Host borderOf(String site) {
     return network.nodesIn(site).getFirst();
-  }
-
-  private void launchIn(Host host, String name, Class<?> main, Record setup) {
-    launch(name, Lab.javaCommand(host.namespace(), options, main), setup);
   }
 
   private BusSetup busOf(String site, int portOffset, @Nullable Path data, String settings) {

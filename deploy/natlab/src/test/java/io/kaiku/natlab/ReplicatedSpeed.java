@@ -1,6 +1,7 @@
 package io.kaiku.natlab;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kaiku.lab.faults.Participant;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -15,7 +16,7 @@ import java.util.stream.Collectors;
  */
 final class ReplicatedSpeed {
   private static final int ROUND_TRIP_MS = 80;
-  private static final int EVENT_BYTES = 1_024;
+
   private static final int RATE = 200;
   private static final Duration SAMPLE = Duration.ofSeconds(5);
 
@@ -44,8 +45,8 @@ final class ReplicatedSpeed {
 
   void measure(int rounds) {
     cluster.start();
-    cluster.execute(cluster.keepersIn("eu").getFirst(), "declare local");
-    cluster.execute("eu", "load " + ReplicatedService.TOPIC + " " + EVENT_BYTES + " JSON");
+    cluster.execute(cluster.keepersIn("eu").getFirst(), "keeper declare local");
+
     Lab.sh("\"$LAB\" delay " + ROUND_TRIP_MS / 2);
     cluster.startNats("eu", new SourceProcess.Setup("eu", ""));
     cluster.startNats(
@@ -53,7 +54,7 @@ final class ReplicatedSpeed {
         new SourceProcess.Setup(
             "us", cluster.network.outerHostOf(cluster.network.nodesIn("eu").getLast())));
     repeat(rounds, this::measureBacklogs);
-    cluster.execute("us", "time-arrivals");
+    cluster.execute("us", "timed arrivals");
     repeat(rounds, this::measureLatencies);
     Lab.sh("\"$LAB\" delay 0");
   }
@@ -80,10 +81,11 @@ final class ReplicatedSpeed {
   }
 
   private void measureLatencies() {
-    double plain = sample("eu", "local").path("acknowledgementP50").asDouble();
-    cluster.execute("us", "latencies");
-    double replicated = sample("eu", ReplicatedService.TOPIC).path("acknowledgementP50").asDouble();
-    double arrival = cluster.execute("us", "latencies").path("arrivalP50").asDouble();
+    double plain = sample("eu", "local").at("/acknowledgements/p50").asDouble();
+    cluster.execute("us", "timed latencies");
+    double replicated =
+        sample("eu", Participant.DURABLE_TOPIC).at("/acknowledgements/p50").asDouble();
+    double arrival = cluster.execute("us", "timed latencies").at("/arrivals/p50").asDouble();
     put("median acknowledgement without sites, in ms", plain / 1e6);
     put("the same with sites, as a ratio (target 1.2)", replicated / plain);
     put(
@@ -92,12 +94,12 @@ final class ReplicatedSpeed {
   }
 
   private JsonNode sample(String site, String topic) {
-    cluster.execute(site, "load " + topic + " " + EVENT_BYTES + " JSON");
-    cluster.execute(site, "latencies");
-    cluster.execute(site, "rate " + RATE);
+
+    cluster.execute(site, "timed latencies");
+    cluster.execute(site, "timed rate " + topic + " " + RATE);
     cluster.hold(SAMPLE);
-    cluster.execute(site, "drain");
-    return cluster.execute(site, "latencies");
+    cluster.execute(site, "timed drain");
+    return cluster.execute(site, "timed latencies");
   }
 
   private void measureBacklogs() {
@@ -106,17 +108,17 @@ final class ReplicatedSpeed {
     for (Backlog backlog : Backlog.values()) {
       put(
           "events a second of " + backlog.text,
-          rateOf("us", "status", build(backlog), backlog.events, () -> {}));
+          rateOf("us", build(backlog), backlog.events, () -> {}));
 
-      double quiet = sample("us", ReplicatedService.TOPIC).path("acknowledgementP99").asDouble();
+      double quiet = sample("us", Participant.DURABLE_TOPIC).at("/acknowledgements/p99").asDouble();
       long before = build(backlog);
-      cluster.execute("us", "rate " + RATE);
+      cluster.execute("us", "timed rate " + Participant.DURABLE_TOPIC + " " + RATE);
       double busy =
-          rateOf("us", "status", before, backlog.events, () -> cluster.execute("us", "latencies"));
-      double loaded = cluster.execute("us", "latencies").path("acknowledgementP99").asDouble();
-      cluster.execute("us", "drain");
-      cluster.await(
-          "us has caught up", () -> cluster.execute("eu", "status").path("lag").asLong() == 0);
+          rateOf("us", before, backlog.events, () -> cluster.execute("us", "timed latencies"));
+      double loaded =
+          cluster.execute("us", "timed latencies").at("/acknowledgements/p99").asDouble();
+      cluster.execute("us", "timed drain");
+      cluster.await("us has caught up", () -> cluster.statusAt("eu").path("siteLag").asLong() == 0);
       put("events a second of " + backlog.text + " beside local events", busy);
       put("p99 of acknowledgements before " + backlog.text + ", in ms", quiet / 1e6);
       put("p99 beside " + backlog.text + ", as a ratio (target 2)", loaded / quiet);
@@ -127,19 +129,19 @@ final class ReplicatedSpeed {
   private double measureSource(boolean isCut) {
     int events = Backlog.BURST.events;
     cluster.execute("eu-nats", "create orders");
-    cluster.execute("eu-nats", "fill orders 1 " + EVENT_BYTES);
+    cluster.execute("eu-nats", "fill orders 1 " + TimedPart.EVENT_BYTES);
     if (isCut) {
       cluster.execute("us-nats", "source orders");
-      awaitStored("us-nats", "status orders", 1);
+      awaitStored("us-nats", 1);
       cluster.setCut("us", true);
     }
-    cluster.execute("eu-nats", "fill orders " + events + " " + EVENT_BYTES);
+    cluster.execute("eu-nats", "fill orders " + events + " " + TimedPart.EVENT_BYTES);
     if (isCut) {
       cluster.setCut("us", false);
     } else {
       cluster.execute("us-nats", "source orders");
     }
-    double rate = rateOf("us-nats", "status orders", 1, events, () -> {});
+    double rate = rateOf("us-nats", 1, events, () -> {});
     cluster.execute("us-nats", "delete orders");
     cluster.execute("eu-nats", "delete orders");
     return rate;
@@ -148,27 +150,27 @@ final class ReplicatedSpeed {
   /** Publishes in eu during a cut, and returns how many events us had before. */
   private long build(Backlog backlog) {
     cluster.setCut("us", true);
-    cluster.execute("eu", backlog.command + " " + backlog.events);
-    cluster.execute("eu", "drain");
-    long stored = cluster.execute("us", "status").path("stored").asLong();
+    cluster.execute("eu", "timed " + backlog.command + " " + backlog.events);
+    cluster.execute("eu", "timed drain");
+    long stored = cluster.statusAt("us").path("stored").asLong();
     cluster.setCut("us", false);
     return stored;
   }
 
   /** Returns the events a second after the first twentieth, so that reconnecting is not timed. */
-  private double rateOf(String process, String command, long before, int events, Runnable onStart) {
-    JsonNode first = awaitStored(process, command, before + events / 20);
+  private double rateOf(String process, long before, int events, Runnable onStart) {
+    JsonNode first = awaitStored(process, before + events / 20);
     onStart.run();
-    JsonNode last = awaitStored(process, command, before + events);
+    JsonNode last = awaitStored(process, before + events);
     return (last.path("stored").asDouble() - first.path("stored").asDouble())
         * 1e9
         / (last.path("nanos").asLong() - first.path("nanos").asLong());
   }
 
-  private JsonNode awaitStored(String process, String command, long events) {
+  private JsonNode awaitStored(String process, long events) {
     cluster.await(
         process + " has " + events + " events",
-        () -> cluster.execute(process, command).path("stored").asLong() >= events);
-    return cluster.on(process).state();
+        () -> cluster.statusAt(process).path("stored").asLong() >= events);
+    return cluster.on(process).state().path("status");
   }
 }

@@ -1,17 +1,19 @@
 package io.kaiku.natlab;
 
-import io.kaiku.harness.HistoryFile;
 import io.kaiku.simkit.DurableHistoryChecker.Event;
 import io.kaiku.simkit.SiteHistoryChecker;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
 
-/** The faults of {@link ReplicatedCase}. A failed publish fails its process, and so the trial. */
+/** The faults of {@link ReplicatedCase}. A failed publish fails the trial. */
 final class ReplicatedTrial {
   private static final int EVENT_BYTES = 128;
   private static final int RATE = 200;
@@ -28,7 +30,7 @@ final class ReplicatedTrial {
   /** Cuts two sites apart under load, and kills both leaders during the catch-up. */
   void cut(int events, int seconds) {
     begin();
-    sites.forEach(site -> cluster.execute(site, "rate " + Math.ceilDiv(events, 2 * seconds)));
+    cluster.executeAll(sites, "rate DURABLE " + Math.ceilDiv(events, 2 * seconds));
     cluster.hold(Duration.ofSeconds(3));
     cluster.setCut("us", true);
     long before = cluster.total("acknowledged");
@@ -38,7 +40,7 @@ final class ReplicatedTrial {
           cluster.hold(Duration.ofSeconds(seconds));
           cluster.await(
               "the events are stored", () -> cluster.total("acknowledged") >= before + events);
-          sites.forEach(site -> cluster.execute(site, "drain"));
+          drain(sites);
           cluster.await(
               "each site has handled its own events",
               () -> sites.stream().allMatch(site -> lacks(site, site) == 0));
@@ -48,19 +50,18 @@ final class ReplicatedTrial {
         "both sites report the cut",
         () ->
             sites.stream()
-                .noneMatch(
-                    site -> cluster.execute(site, "status").path("problems").asText().isEmpty()));
+                .noneMatch(site -> cluster.statusAt(site).path("siteProblems").asText().isEmpty()));
     Lab.require(
-        cluster.on("eu").get("lag") >= lacks("us", "eu"),
+        cluster.on("eu").state().at("/status/siteLag").asLong() >= lacks("us", "eu"),
         "the status understates the lag: " + cluster.on("eu").state());
 
     List<String> leaders = sites.stream().map(cluster::leaderIn).toList();
-    long handled = cluster.on("us").get("from-eu");
-    sites.forEach(site -> cluster.execute(site, "rate " + RATE));
+    long crossed = handled("us", "eu");
+    cluster.executeAll(sites, "rate DURABLE " + RATE);
     cluster.setCut("us", false);
     Lab.step(
         "the catch-up has begun",
-        () -> cluster.await("events cross", () -> cluster.on("us").get("from-eu") > handled));
+        () -> cluster.await("events cross", () -> handled("us", "eu") > crossed));
     cluster.kill(leaders);
     long lacking = lacks("us", "eu");
     Lab.require(lacking > events / 10, "the leaders were killed only after the catch-up");
@@ -83,57 +84,51 @@ final class ReplicatedTrial {
   /** Destroys ap while us lacks events of it that eu has, and on which later ones of eu depend. */
   void destroy() {
     begin();
-    sites.forEach(site -> cluster.execute(site, "rate " + RATE));
-    cluster.await("us has events of ap", () -> cluster.on("us").get("from-ap") > RATE);
+    cluster.executeAll(sites, "rate DURABLE " + RATE);
+    cluster.await("us has events of ap", () -> handled("us", "ap") > RATE);
     cluster.setCut("us", true);
     cluster.await(
-        "eu has more events of ap",
-        () -> cluster.on("eu").get("from-ap") > cluster.on("us").get("from-ap") + 5 * RATE);
+        "eu has more events of ap", () -> handled("eu", "ap") > handled("us", "ap") + 5 * RATE);
     cluster.destroy("ap");
     System.out.println(
-        "  of the events of ap, eu has "
-            + cluster.on("eu").get("from-ap")
-            + " and us "
-            + cluster.on("us").get("from-ap"));
+        "  of the events of ap, eu has " + handled("eu", "ap") + " and us " + handled("us", "ap"));
     cluster.setCut("us", false);
 
     List<String> others = cluster.network.othersThan("ap");
-    others.forEach(site -> cluster.execute(site, "drain"));
+    drain(others);
     Lab.step(
         "the others have converged",
         () ->
             cluster.await(
                 "they have the same events",
-                () ->
-                    haveAll(others)
-                        && cluster.on("eu").get("from-ap") == cluster.on("us").get("from-ap")));
+                () -> haveAll(others) && handled("eu", "ap") == handled("us", "ap")));
     Lab.step(
         "ap is removed",
-        () -> cluster.execute(cluster.keepersIn("eu").getFirst(), "force-sites eu us"));
+        () -> cluster.execute(cluster.keepersIn("eu").getFirst(), "keeper force-sites eu us"));
     converge(others);
     verify(others);
   }
 
   private void begin() {
     cluster.start();
-    sites.forEach(site -> cluster.execute(site, "record"));
+    cluster.executeAll(sites, "consume-sites");
     checkCopies();
-    sites.forEach(site -> cluster.execute(site, "load orders " + EVENT_BYTES + " RANDOM"));
+    cluster.executeAll(sites, "size " + EVENT_BYTES);
   }
 
   /** Compares the bytes that enter each site with those of large, incompressible events. */
   private void checkCopies() {
-    cluster.execute("eu", "load orders " + SiteProcess.BULK_BYTES + " RANDOM");
+    cluster.execute("eu", "size " + SitePart.BULK_BYTES);
     cluster.execute("eu", "burst 2");
     converge(sites);
     List<String> others = cluster.network.othersThan("eu");
     List<Long> before = others.stream().map(cluster.network::bytesInto).toList();
-    cluster.execute("eu", "burst " + SiteProcess.BULK_EVENTS);
+    cluster.execute("eu", "burst " + SitePart.BULK_EVENTS);
     converge(sites);
     for (String site : others) {
       double copies =
           (cluster.network.bytesInto(site) - before.get(others.indexOf(site)))
-              / (double) (SiteProcess.BULK_EVENTS * SiteProcess.BULK_BYTES);
+              / (double) (SitePart.BULK_EVENTS * SitePart.BULK_BYTES);
       System.out.printf(Locale.ROOT, "  %.2f copies of an event have entered %s%n", copies, site);
       Lab.require(copies >= 1 && copies <= MAX_COPIES, "that is not 1 to " + MAX_COPIES);
     }
@@ -141,7 +136,20 @@ final class ReplicatedTrial {
 
   /** Returns how many acknowledged events of an origin a site has not handled. */
   private long lacks(String site, String origin) {
-    return cluster.on(origin).get("acknowledged") - cluster.on(site).get("from-" + origin);
+    return cluster.on(origin).get("acknowledged") - handled(site, origin);
+  }
+
+  /** Returns how far a site has handled the events of an origin's buses. */
+  private long handled(String site, String origin) {
+    Lab.require(cluster.total("failed") == 0, "a publish has failed; see the logs of the services");
+    return IntStream.range(0, SitePart.SERVICES)
+        .mapToLong(bus -> Service.positionOf(cluster.on(site), Service.participantOf(origin, bus)))
+        .sum();
+  }
+
+  private void drain(List<String> running) {
+    cluster.executeAll(running, "pause");
+    cluster.awaitField(running, "open", 0);
   }
 
   private boolean haveAll(List<String> running) {
@@ -151,41 +159,53 @@ final class ReplicatedTrial {
 
   /** Ends the load, and waits until all events are handled everywhere and the status says so. */
   private void converge(List<String> running) {
-    running.forEach(site -> cluster.execute(site, "drain"));
+    drain(running);
     cluster.await("all sites have all events", () -> haveAll(running));
     cluster.await(
         "the status shows no lag and no problem",
         () ->
             running.stream()
-                .map(site -> cluster.execute(site, "status"))
+                .map(cluster::statusAt)
                 .allMatch(
                     state ->
                         state.path("otherSites").asInt() == running.size() - 1
-                            && state.path("lag").asLong() == 0
-                            && state.path("problems").asText().isEmpty()));
+                            && state.path("siteLag").asLong() == 0
+                            && state.path("siteProblems").asText().isEmpty()));
   }
 
   /** Judges what each site stores, and the order in which it has handled that. */
   private void verify(List<String> running) {
-    running.forEach(site -> cluster.execute(site, "read"));
+    cluster.executeAll(running, "replay");
+    cluster.awaitField(running, "replays", 1);
     var checker = new SiteHistoryChecker();
     Map<String, List<Event>> logs = new TreeMap<>();
-    new HistoryFile.Reader(cluster.historyFile())
-        .readNew(
-            line -> {
-              List<String> words = List.of(line.split(" "));
-              String verb = words.get(0);
-              String site = words.get(1).intern();
-              var event = new Event(words.get(2).intern(), Long.parseLong(words.get(3)));
-              if (verb.equals("published")) {
-                checker.published(event, site);
-              } else if (!verb.equals("stored")) {
-                checker.known(event, site);
+    Map<String, Long> newest = new HashMap<>();
+    cluster
+        .reader(
+            entry -> {
+              String site = SiteHistory.siteOf(entry.participant()).intern();
+              var event = new Event(entry.event().sender().intern(), entry.event().number());
+              Function<String, List<Event>> log =
+                  verb ->
+                      running.contains(site)
+                          ? logs.computeIfAbsent(verb + " in " + site, same -> new ArrayList<>())
+                          : new ArrayList<>();
+              switch (entry.kind()) {
+                case SENT -> checker.published(event, site);
+                case ACKNOWLEDGED -> checker.known(event, site);
+                case HANDLED -> {
+                  // A change of the leader can repeat events.
+                  if (event.number() > newest.getOrDefault(site + " " + event.publisher(), -1L)) {
+                    newest.put(site + " " + event.publisher(), event.number());
+                    checker.known(event, site);
+                    log.apply("handled").add(event);
+                  }
+                }
+                case REPLAYED -> entry.replayed().forEach(log.apply("stored")::add);
+                default -> {}
               }
-              if (running.contains(site) && (verb.equals("stored") || verb.equals("handled"))) {
-                logs.computeIfAbsent(verb + " in " + site, same -> new ArrayList<>()).add(event);
-              }
-            });
+            })
+        .run();
     sites.stream().filter(site -> !running.contains(site)).forEach(checker::destroyed);
     SiteHistoryChecker.Verdict verdict = checker.verdictOf(List.copyOf(logs.values()));
     logs.forEach((name, log) -> System.out.println("  " + log.size() + " " + name));

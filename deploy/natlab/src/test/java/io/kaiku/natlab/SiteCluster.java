@@ -1,36 +1,31 @@
 package io.kaiku.natlab;
 
-import io.kaiku.harness.HistoryFile;
 import io.kaiku.harness.Jvm;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.Participant;
 import io.kaiku.lab.faults.Worker;
-import io.kaiku.lab.faults.WorkerCluster;
 import io.kaiku.natlab.HostLayout.Host;
 import io.kaiku.streams.Keys;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The processes on a {@link SiteNetwork}: {@code kaiku node} on the host of each node, and a {@link
- * SiteProcess} in each site. All have certificates and a policy.
+ * Service} in each site. All have certificates and a policy.
  *
  * <p>The keeper group has three members, none of which is a node. It is led from eu, which has only
  * one of them, so every acknowledgement needs another site.
  */
-final class SiteCluster extends WorkerCluster<String> {
-  static final String DURABLE_TOPIC = "orders";
+final class SiteCluster extends LabCluster<String> {
 
-  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final String KEEPER =
-      "kaiku.durable { catalogue.enabled = on, keep = [" + DURABLE_TOPIC + "] }";
+      "kaiku.durable { catalogue.enabled = on, keep = [" + Participant.DURABLE_TOPIC + "] }";
 
   final SiteNetwork network;
   final SiteNodes nodes;
@@ -60,7 +55,7 @@ final class SiteCluster extends WorkerCluster<String> {
   /** Creates the network and the certificates. All files and logs go to a directory. */
   SiteCluster(Setup setup, int firstSiteNumber, Path directory)
       throws IOException, MalformedException {
-    super(directory, TIMEOUT);
+    super(directory);
     this.setup = setup;
     this.network = new SiteNetwork(setup.layout, setup.sites, firstSiteNumber);
     this.keeperSites = List.of("eu", "us", setup.sites.contains("ap") ? "ap" : "us");
@@ -90,19 +85,19 @@ final class SiteCluster extends WorkerCluster<String> {
       String namespace = network.servicesIn(site).namespace();
       List<String> command =
           isReleased(site)
-              ? Lab.javaCommand(namespace, options(), releasedClassPath(), SiteProcess.class)
-              : Lab.javaCommand(namespace, options(), SiteProcess.class);
+              ? Lab.javaCommand(namespace, options(), releasedClassPath(), Service.class)
+              : Lab.javaCommand(namespace, options(), Service.class);
       List<BusSetup> buses = new ArrayList<>();
       buses.add(busOf(site, 0, directory.resolve(site + "-service"), settingsOf("service")));
       buses.add(busOf(site, 1, null, settingsOf("service")));
       for (int keeper = 0; keeper < keeperSites.size(); keeper++) {
         if (keeperSites.get(keeper).equals(site)) {
           Path data = directory.resolve("keeper-" + keeper);
-          buses.add(
-              busOf(site, SiteProcess.SERVICES + keeper, data, settingsOf("keeper") + KEEPER));
+          buses.add(busOf(site, SitePart.SERVICES + keeper, data, settingsOf("keeper") + KEEPER));
         }
       }
-      launch(site, command, new SiteProcess.Setup(site, buses));
+      launch(site, command, Service.Setup.of(buses));
+      on(site).send("count bulk");
     }
     awaitStarted(sites);
   }
@@ -114,7 +109,7 @@ final class SiteCluster extends WorkerCluster<String> {
         await(
             "the services of " + site + " reach their border nodes and all sites",
             () -> {
-              execute(site, "borders");
+              execute(site, "site borders");
               return on(site).get("borders") == network.nodesIn(site).size()
                   && on(site).get("paths") == network.sites.size() - 1;
             });
@@ -125,16 +120,13 @@ final class SiteCluster extends WorkerCluster<String> {
   /** Founds the keeper group, and waits until it is led from eu. */
   void foundGroup() {
     if (hasManifest()) {
-      execute("eu", "found");
+      execute("eu", "keeper found-listed eu");
       return;
     }
     await(
         "all keepers are known",
-        () -> {
-          execute("eu", "keepers");
-          return on("eu").get("keepers") == keeperSites.size();
-        });
-    execute("eu", "found " + String.join(" ", keeperSites));
+        () -> execute("eu", "keeper count").path("keepers").asInt() == keeperSites.size());
+    execute("eu", "keeper found-in-sites " + String.join(" ", keeperSites));
   }
 
   /**
@@ -146,8 +138,7 @@ final class SiteCluster extends WorkerCluster<String> {
 
   /** Returns the term of the keeper group, which rises with each election. */
   long term() {
-    execute("eu", "term");
-    return on("eu").get("term");
+    return execute("eu", "keeper term").path("term").asLong();
   }
 
   @Override
@@ -193,15 +184,27 @@ final class SiteCluster extends WorkerCluster<String> {
     return settings + nodes.trustOf(service);
   }
 
-  /** Returns the class path of the newest release, and after it the classes of the lab. */
-  private static String releasedClassPath() {
+  /**
+   * Returns the class path of the newest release. This build's harness replaces that of the
+   * release.
+   */
+  private String releasedClassPath() {
     String release = System.getenv().getOrDefault("LAB_RELEASE", "");
     Lab.require(
         !release.isEmpty(), "the newest release is not built; start with deploy/natlab/run");
-    return Stream.concat(
-            Stream.of(release + "/classes", release + "/lib/*"),
-            Stream.of(SiteProcess.class, HistoryFile.class, Worker.class)
-                .map(type -> Jvm.locationOf(type).toString()))
-        .collect(Collectors.joining(File.pathSeparator));
+    Path harness = directory.resolve("harness");
+    Lab.sh(
+        String.format(
+            Locale.ROOT,
+            "mkdir -p '%1$s'; cd '%1$s'; '%2$s' xf '%3$s' io/kaiku/lab/faults",
+            harness,
+            Path.of(Jvm.executable()).resolveSibling("jar"),
+            Jvm.locationOf(Worker.class)));
+    return String.join(
+        File.pathSeparator,
+        harness.toString(),
+        Jvm.locationOf(Service.class).toString(),
+        release + "/classes",
+        release + "/lib/*");
   }
 }

@@ -31,7 +31,7 @@ enum SiteFault {
   private static final int FLOOD_SECONDS = 20;
 
   /** The least size of one service's half of a transfer, which may be compressed by a quarter. */
-  private static final long TRANSFER_KIB_PER_SERVICE = SiteProcess.TRANSFER_BYTES / 1024 * 3 / 8;
+  private static final long TRANSFER_KIB_PER_SERVICE = SitePart.TRANSFER_BYTES / 1024 * 3 / 8;
 
   Setup setup() {
     return switch (this) {
@@ -133,7 +133,7 @@ enum SiteFault {
 
   private static List<String> detours(SiteTrial trial, boolean isDirect) {
     long[] bytes = linkBytes(trial.network);
-    trial.cluster.execute("eu", "transfer us");
+    trial.cluster.execute("eu", "site transfer us");
     long[] after = linkBytes(trial.network);
     boolean isOnPath = true;
     for (int i = 0; i < bytes.length; i++) {
@@ -176,15 +176,15 @@ enum SiteFault {
    */
   private static void floodLink(SiteTrial trial) {
     SiteCluster cluster = trial.cluster;
-    cluster.execute("us", "receive-flood");
-    cluster.execute("eu", "flood");
+    cluster.execute("us", "flood receive 1 1");
+    cluster.execute("eu", "flood start 1 1");
     List<Flood> floods = List.of(measureFlood(trial, 1), measureFlood(trial, 4));
-    cluster.execute("eu", "end-flood");
+    cluster.execute("eu", "flood end");
     cluster.await(
         "the flood has arrived",
         () ->
-            cluster.on("eu").get("floodTotal") > 0
-                && cluster.on("us").get("flooded") == cluster.on("eu").get("floodTotal"));
+            cluster.on("eu").get("total") > 0
+                && cluster.on("us").get("received") == cluster.on("eu").get("total"));
     SiteHistory history = trial.end();
     trial.network.shapeLink("eu", LINK_MEGABITS, ROUND_TRIP_MS);
     for (Flood flood : floods) {

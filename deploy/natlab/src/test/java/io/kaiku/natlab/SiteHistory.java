@@ -1,44 +1,50 @@
 package io.kaiku.natlab;
 
-import io.kaiku.natlab.SiteEntry.Message;
-import io.kaiku.natlab.SiteEntry.Mode;
-import io.kaiku.simkit.DurableHistoryChecker;
-import io.kaiku.simkit.HistoryChecker;
-import io.kaiku.simkit.QueueGroupHistoryChecker;
+import io.kaiku.lab.faults.History;
+import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.HistoryEntry.Kind;
+import io.kaiku.lab.faults.LabEvent;
+import io.kaiku.lab.faults.Traffic;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The history of one round of {@link SiteTraffic}. It passes the entries to the history checkers,
- * and follows the progress of each mode from each site to each other site.
+ * The history of one round of {@link SitesCase}, with the progress of each mode between each two
+ * sites.
  */
 final class SiteHistory {
+  private static final List<Traffic> MODES =
+      List.of(
+          Traffic.NUMBERED,
+          Traffic.JOB,
+          Traffic.DURABLE,
+          Traffic.CALL,
+          Traffic.SUBSTREAM,
+          Traffic.DATAGRAM,
+          Traffic.OVERLAY);
+
   final int round;
 
-  private final Map<Route, Progress> routes = new LinkedHashMap<>();
-  private final HistoryChecker live = new HistoryChecker();
-  private final Map<String, HistoryChecker.Subscriber> subscribers = new HashMap<>();
-  private final QueueGroupHistoryChecker group = new QueueGroupHistoryChecker();
-
-  /** A checker for the subscription of each site. */
-  private final Map<String, DurableHistoryChecker> durable = new LinkedHashMap<>();
-
+  private final List<String> sites;
+  private final History history;
+  private final Map<Crossing, Progress> crossings = new LinkedHashMap<>();
+  private final Map<Item, Long> sentNanos = new HashMap<>();
   private final List<String> failures = new ArrayList<>();
-  private final List<SiteEntry> responses = new ArrayList<>();
-  private long unacknowledged;
+  private final List<HistoryEntry> responses = new ArrayList<>();
 
-  private record Route(Mode mode, String from, String to) {
+  private record Item(Traffic mode, LabEvent event) {}
+
+  private record Crossing(Traffic mode, String from, String to) {
     @Override
     public String toString() {
-      return mode + " from " + from + " to " + to;
+      return mode.label() + " from " + from + " to " + to;
     }
   }
 
@@ -52,52 +58,58 @@ final class SiteHistory {
     long longestPauseNanos;
   }
 
-  SiteHistory(int round, List<String> sites) {
+  /** Starts a round among the processes of some sites. Each site has a subscription of its name. */
+  SiteHistory(int round, List<String> sites, List<String> processes) {
     this.round = round;
-    for (String to : sites) {
-      for (int service = 1; service <= SiteProcess.SERVICES; service++) {
-        subscribers.computeIfAbsent(to + "-" + service, live::subscriber);
-      }
-      durable.computeIfAbsent(to, site -> new DurableHistoryChecker()).requireTopicOrder();
-      for (String from : sites) {
-        for (Mode mode : Mode.values()) {
-          if (!from.equals(to)) {
-            routes.put(new Route(mode, from, to), new Progress());
-          }
-        }
-      }
+    this.sites = sites;
+    history = new History(sites, entry -> siteOf(entry.participant()), /* isOrdered= */ true);
+    for (String process : processes) {
+      IntStream.range(0, SitePart.SERVICES)
+          .forEach(bus -> history.addSubscriber(Service.participantOf(process, bus)));
     }
+    for (String to : sites) {
+      sites.stream()
+          .filter(from -> !from.equals(to))
+          .forEach(
+              from ->
+                  MODES.forEach(
+                      mode -> crossings.put(new Crossing(mode, from, to), new Progress())));
+    }
+  }
+
+  /** Returns the site with which the name of a participant or a sender begins. */
+  static String siteOf(String name) {
+    return name.split("[.+/]", 2)[0];
   }
 
   /** Adds an entry, unless it belongs to another round. */
-  void add(SiteEntry entry) {
-    Message message = entry.message();
-    if (message.round() != round) {
+  void add(HistoryEntry entry) {
+    LabEvent event = entry.event();
+    Traffic mode = entry.traffic() == Traffic.BILLING ? Traffic.DURABLE : entry.traffic();
+    Kind arrival = isEchoed(mode) ? Kind.ACKNOWLEDGED : Kind.HANDLED;
+    if (event.equals(LabEvent.NONE) && (entry.kind() == Kind.HANDLED || entry.kind() == arrival)) {
+      failures.add(entry.participant() + " has received altered " + mode.label() + " traffic");
+    }
+    if (event.round() != round || round == 0) {
       return;
     }
-    var route = new Route(entry.mode(), message.from(), entry.to());
-    Progress progress = routes.getOrDefault(route, new Progress());
-    var event = new DurableHistoryChecker.Event(message.from(), message.number());
-    switch (entry.kind()) {
-      case SENT -> {
-        progress.sent++;
-        onSent(entry.mode(), message, event);
-      }
-      case ACKNOWLEDGED -> {
-        unacknowledged--;
-        durable.values().forEach(checker -> checker.acknowledged(event, entry.offset(), false));
-      }
-      case RECEIVED -> {
-        advance(progress, entry);
-        onReceived(entry, event);
-      }
-      case FAILED -> failures.add(route + ": " + entry.detail());
+    history.record(entry);
+    String to = event.target().isEmpty() ? siteOf(entry.participant()) : event.target();
+    var crossing = new Crossing(mode, siteOf(event.sender()), to);
+    Progress progress = crossings.getOrDefault(crossing, new Progress());
+    if (entry.kind() == Kind.SENT) {
+      progress.sent++;
+      sentNanos.put(new Item(mode, event), entry.nanos());
+    } else if (entry.kind() == Kind.FAILED) {
+      failures.add(crossing + "; see the log of " + entry.participant());
+    } else if (entry.kind() == arrival) {
+      advance(progress, mode, entry);
     }
   }
 
-  /** Returns the routes that have not carried a message that was sent after a time. */
+  /** Returns the crossings that have not carried a message that was sent after a time. */
   List<String> idleSince(long nanos) {
-    return routes.entrySet().stream()
+    return crossings.entrySet().stream()
         .filter(each -> each.getValue().received == 0 || each.getValue().lastSentNanos - nanos < 0)
         .map(each -> each.getKey().toString())
         .toList();
@@ -111,28 +123,26 @@ final class SiteHistory {
   /** Returns the violations, on the assumption that all messages have had time to arrive. */
   List<String> violations() {
     List<String> found = new ArrayList<>();
-    live.verdicts().stream()
+    history.numbered.verdicts().stream()
         .filter(verdict -> !verdict.isComplete())
         .forEach(verdict -> found.add("live events: " + verdict));
-    if (!group.verdict().isAtLeastOnce()) {
-      found.add("queue group: " + group.verdict());
+    for (String name : consumers()) {
+      if (!history.checker(name).verdict().isAtLeastOnce()) {
+        found.add("the consumers of " + name + ": " + history.checker(name).verdict());
+      }
     }
+    long unacknowledged =
+        history.count(Kind.SENT, Traffic.DURABLE)
+            - history.count(Kind.ACKNOWLEDGED, Traffic.DURABLE);
     if (unacknowledged != 0) {
       found.add(unacknowledged + " durable events have no acknowledgement");
     }
-    durable.forEach(
-        (site, checker) -> {
-          if (!checker.verdict().isAtLeastOnce()) {
-            found.add("durable subscription of " + site + ": " + checker.verdict());
-          }
-        });
-    routes.forEach(
-        (route, progress) -> {
-          boolean isEchoed = route.mode == Mode.CALL || route.mode == Mode.SUBSTREAM;
-          if (isEchoed && progress.received != progress.sent) {
-            found.add(route + ": " + progress.received + " echoes of " + progress.sent);
-          } else if (route.mode == Mode.SUBSTREAM && !progress.isInOrder) {
-            found.add(route + ": out of order");
+    crossings.forEach(
+        (crossing, progress) -> {
+          if (isEchoed(crossing.mode) && progress.received != progress.sent) {
+            found.add(crossing + ": " + progress.received + " echoes of " + progress.sent);
+          } else if (crossing.mode == Traffic.SUBSTREAM && !progress.isInOrder) {
+            found.add(crossing + ": out of order");
           }
         });
     return found;
@@ -140,28 +150,29 @@ final class SiteHistory {
 
   /** Returns how often the queue group and the durable subscriptions have repeated an event. */
   long repeated() {
-    return group.verdict().repeated()
-        + durable.values().stream().mapToLong(checker -> checker.verdict().repeated()).sum();
+    return consumers().stream().mapToLong(name -> history.checker(name).verdict().repeated()).sum();
   }
 
   /**
-   * Returns the longest time for which a route carried nothing. The overlay monitor does not count,
-   * because its reports are seconds apart.
+   * Returns the longest time for which a crossing carried nothing. The overlay monitor does not
+   * count, because its reports are seconds apart.
    */
   double longestPauseSeconds() {
-    return Stream.of(Mode.values())
-        .filter(mode -> mode != Mode.OVERLAY)
-        .map(this::longestPauseSeconds)
-        .max(Comparator.naturalOrder())
+    return MODES.stream()
+        .filter(mode -> mode != Traffic.OVERLAY)
+        .mapToDouble(this::longestPauseSeconds)
+        .max()
         .orElseThrow();
   }
 
   /** Returns the sorted latencies of the calls that began in a period, in milliseconds. */
   long[] callLatencies(long fromNanos, long toNanos) {
     return responses.stream()
-        .filter(entry -> entry.message().sentNanos() - fromNanos >= 0)
-        .filter(entry -> entry.message().sentNanos() - toNanos < 0)
-        .mapToLong(entry -> (entry.nanos() - entry.message().sentNanos()) / 1_000_000)
+        .filter(
+            entry ->
+                sentAt(Traffic.CALL, entry) - fromNanos >= 0
+                    && sentAt(Traffic.CALL, entry) - toNanos < 0)
+        .mapToLong(entry -> (entry.nanos() - sentAt(Traffic.CALL, entry)) / 1_000_000)
         .sorted()
         .toArray();
   }
@@ -169,61 +180,50 @@ final class SiteHistory {
   /** Describes how many messages of each mode have crossed between sites, and the longest pause. */
   @Override
   public String toString() {
-    return Stream.of(Mode.values())
+    return MODES.stream()
         .map(
             mode ->
                 String.format(
                     Locale.ROOT,
                     "%s %d (%.1f s)",
-                    mode,
+                    mode.label(),
                     progressOf(mode).mapToLong(progress -> progress.received).sum(),
                     longestPauseSeconds(mode)))
         .collect(Collectors.joining(", "));
   }
 
-  private double longestPauseSeconds(Mode mode) {
+  private static boolean isEchoed(Traffic mode) {
+    return mode == Traffic.CALL || mode == Traffic.SUBSTREAM;
+  }
+
+  /** Returns the names of the queue group's checker and of the subscriptions. */
+  private List<String> consumers() {
+    return Stream.concat(Stream.of(Traffic.JOB.label()), sites.stream()).toList();
+  }
+
+  private double longestPauseSeconds(Traffic mode) {
     return progressOf(mode).mapToLong(progress -> progress.longestPauseNanos).max().orElse(0) / 1e9;
   }
 
-  private Stream<Progress> progressOf(Mode mode) {
-    return routes.entrySet().stream()
+  private Stream<Progress> progressOf(Traffic mode) {
+    return crossings.entrySet().stream()
         .filter(each -> each.getKey().mode == mode)
         .map(Map.Entry::getValue);
   }
 
-  private void onSent(Mode mode, Message message, DurableHistoryChecker.Event event) {
-    switch (mode) {
-      case LIVE -> live.publisher(message.from()).published(message.sentNanos());
-      case GROUP -> group.published(message.from(), message.number());
-      case DURABLE -> {
-        unacknowledged++;
-        durable.values().forEach(checker -> checker.published(event));
-      }
-      default -> {}
-    }
+  private long sentAt(Traffic mode, HistoryEntry arrival) {
+    return mode == Traffic.OVERLAY
+        ? arrival.value()
+        : sentNanos.get(new Item(mode, arrival.event()));
   }
 
-  private void onReceived(SiteEntry entry, DurableHistoryChecker.Event event) {
-    Message message = entry.message();
-    switch (entry.mode()) {
-      case LIVE ->
-          Objects.requireNonNull(subscribers.get(entry.detail()))
-              .delivered(message.from(), message.number(), message.sentNanos());
-      case GROUP -> group.handled(message.from(), message.number(), message.key());
-      case DURABLE -> {
-        DurableHistoryChecker checker = Objects.requireNonNull(durable.get(entry.to()));
-        checker.read(event, SiteCluster.DURABLE_TOPIC, entry.offset());
-        checker.completed(event, message.key());
-      }
-      case CALL -> responses.add(entry);
-      default -> {}
-    }
-  }
-
-  private static void advance(Progress progress, SiteEntry entry) {
-    long number = entry.message().number();
-    if (entry.mode() == Mode.OVERLAY && number == progress.lastNumber) {
+  private void advance(Progress progress, Traffic mode, HistoryEntry entry) {
+    long number = mode == Traffic.OVERLAY ? entry.offset() : entry.event().number();
+    if (mode == Traffic.OVERLAY && number == progress.lastNumber) {
       return; // Each snapshot has the latest report, also if that is not new.
+    }
+    if (mode == Traffic.CALL) {
+      responses.add(entry);
     }
     if (progress.received++ > 0) {
       progress.longestPauseNanos =
@@ -232,6 +232,6 @@ final class SiteHistory {
     progress.isInOrder &= number == progress.lastNumber + 1;
     progress.lastNumber = number;
     progress.lastNanos = entry.nanos();
-    progress.lastSentNanos = entry.message().sentNanos();
+    progress.lastSentNanos = sentAt(mode, entry);
   }
 }

@@ -1,7 +1,6 @@
 package io.kaiku.natlab;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kaiku.interop.PeerProcess;
 import io.kaiku.natlab.HostLayout.Host;
 import java.util.ArrayList;
 import java.util.List;
@@ -106,13 +105,13 @@ final class SiteNetwork {
   /** Starts or stops dropping all packets between two sites. */
   void setCut(String one, String other, boolean isCut) {
     String change = (isCut ? "add" : "delete") + " element sites cut { ";
-    nft(routerOf(one), change + publicAddressOf(other) + " }");
-    nft(routerOf(other), change + publicAddressOf(one) + " }");
+    Lab.nft(routerOf(one), change + publicAddressOf(other) + " }");
+    Lab.nft(routerOf(other), change + publicAddressOf(one) + " }");
   }
 
   /** Starts or stops dropping all packets of a host, so that it cannot reset a connection. */
   void setSilent(Host host, boolean isSilent) {
-    nft(
+    Lab.nft(
         host.namespace(),
         isSilent
             ? "table silence { chain out { type filter hook output priority -1; policy drop; }; }"
@@ -161,7 +160,7 @@ final class SiteNetwork {
       rules.append("add rule sites arriving iifname wan ip saddr " + source);
       rules.append(" counter name from_" + other + "\n");
     }
-    nft(routerOf(site), rules + (layout == SiteLayout.OPEN ? "" : firewallOf(site)));
+    Lab.nft(routerOf(site), rules + (layout == SiteLayout.OPEN ? "" : firewallOf(site)));
   }
 
   /** Invalid packets are dropped, because they would leave with their private source address. */
@@ -209,7 +208,7 @@ final class SiteNetwork {
                 .filter(other -> !other.dataCentre().equals(host.dataCentre()))
                 .map(Host::address)
                 .collect(Collectors.joining(", "));
-    nft(
+    Lab.nft(
         host.namespace(),
         """
         table sites {
@@ -247,13 +246,7 @@ final class SiteNetwork {
     return "45." + numberOf(site) + ".1.2";
   }
 
-  private static void nft(String namespace, String commands) {
-    Lab.sh("ip netns exec " + namespace + " nft '" + commands + "'");
-  }
-
   private static JsonNode list(String namespace, String type, String name) {
-    List<String> nft = List.of("ip", "netns", "exec", namespace, "nft", "--json");
-    return PeerProcess.start("nft", nft, "list", type, "sites", name)
-        .await("the " + type, output -> output.has("nftables"));
+    return Lab.nftList(namespace, type + " sites " + name);
   }
 }

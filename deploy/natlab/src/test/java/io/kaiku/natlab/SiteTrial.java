@@ -1,6 +1,5 @@
 package io.kaiku.natlab;
 
-import io.kaiku.harness.HistoryFile;
 import java.io.Closeable;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -11,7 +10,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** Runs rounds of {@link SiteTraffic} on a {@link SiteCluster}, and decides whether they pass. */
+/** Runs rounds of traffic on a {@link SiteCluster}, and decides whether they pass. */
 final class SiteTrial implements Closeable {
   private static final int WARM_UP_RATE = 5;
   private static final double MAX_COPIES = 1.2;
@@ -26,7 +25,7 @@ final class SiteTrial implements Closeable {
 
   private final int otherSites;
   private final int rate;
-  private final HistoryFile.Reader file;
+  private final Runnable reader;
   private SiteHistory history;
   private long bulkEvents;
 
@@ -39,8 +38,8 @@ final class SiteTrial implements Closeable {
     this.network = cluster.network;
     this.otherSites = network.sites.size() - 1;
     this.rate = rate;
-    this.file = new HistoryFile.Reader(cluster.historyFile());
-    this.history = new SiteHistory(0, network.sites);
+    this.reader = cluster.reader(entry -> history.add(entry));
+    this.history = new SiteHistory(0, List.of(), List.of());
   }
 
   /** Starts the cluster and its keeper group unless they run, and waits until all modes work. */
@@ -53,7 +52,7 @@ final class SiteTrial implements Closeable {
       Lab.step("the services reach all sites", cluster::awaitBorders);
     }
     Lab.step("the keeper group is founded", cluster::foundGroup);
-    network.sites.forEach(site -> cluster.execute(site, "receive"));
+    network.sites.forEach(site -> cluster.execute(site, "site receive " + site));
     warmUp();
   }
 
@@ -78,7 +77,7 @@ final class SiteTrial implements Closeable {
   /** Ends the round, and fails unless all its messages have arrived in order. */
   SiteHistory end() {
     awaitTraffic();
-    network.sites.forEach(site -> cluster.execute(site, "end"));
+    cluster.executeAll(network.sites, "site end");
     awaitNone("all messages have arrived in order", () -> history.violations());
     System.out.println("  crossed (longest pause): " + history);
     return history;
@@ -125,8 +124,8 @@ final class SiteTrial implements Closeable {
         "the links are quiet", () -> cluster.awaitNone("the links are quiet", this::busySites));
     Map<String, Long> before = bytesIntoBranches();
     before.remove(from);
-    bulkEvents += SiteProcess.BULK_EVENTS;
-    cluster.execute(from, "bulk");
+    bulkEvents += SitePart.BULK_EVENTS;
+    cluster.execute(from, "site bulk");
     cluster.await(
         "all subscribers have the events of " + from,
         () -> network.sites.stream().allMatch(site -> cluster.on(site).get("bulk") == bulkEvents));
@@ -135,7 +134,7 @@ final class SiteTrial implements Closeable {
     for (Map.Entry<String, Long> site : before.entrySet()) {
       double copies =
           (double) (network.bytesInto(site.getKey()) - site.getValue())
-              / (SiteProcess.BULK_EVENTS * SiteProcess.BULK_BYTES);
+              / (SitePart.BULK_EVENTS * SitePart.BULK_BYTES);
       System.out.printf(
           Locale.ROOT, "  %.2f copies of an event of %s enter %s%n", copies, from, site.getKey());
       Lab.require(copies >= 1, "the counters have missed packets");
@@ -176,9 +175,9 @@ final class SiteTrial implements Closeable {
     cluster.on(site).kill();
     // A circuit ends after 10 s at the latest, and only then is the peer dialed again.
     cluster.hold(Duration.ofSeconds(12));
-    network.othersThan(site).forEach(other -> cluster.execute(other, "end"));
+    cluster.executeAll(network.othersThan(site), "site end");
     Lab.step("the killed services of " + site + " run", () -> cluster.startServices(List.of(site)));
-    cluster.execute(site, "receive");
+    cluster.execute(site, "site receive " + site);
     warmUp();
     begin();
     end();
@@ -209,17 +208,21 @@ final class SiteTrial implements Closeable {
                       "all modes work",
                       () ->
                           read().failures().isEmpty() ? history.idleSince(startNanos) : List.of());
-                  network.sites.forEach(site -> cluster.execute(site, "end"));
+                  cluster.executeAll(network.sites, "site end");
                   return read().failures().stream().distinct().toList();
                 }));
   }
 
   private void begin(int messagesPerSecond) {
-    history = new SiteHistory(history.round + 1, network.sites);
+    history =
+        new SiteHistory(
+            history.round + 1,
+            network.sites,
+            network.sites.stream().map(site -> cluster.on(site).name).toList());
     for (String site : network.sites) {
       var command =
           new StringBuilder(
-              "start " + history.round + " " + Math.ceilDiv(messagesPerSecond, otherSites));
+              "site start " + history.round + " " + Math.ceilDiv(messagesPerSecond, otherSites));
       for (String other : network.othersThan(site)) {
         command.append(" " + other + " " + cluster.on(other).text("peerId"));
       }
@@ -242,7 +245,7 @@ final class SiteTrial implements Closeable {
   }
 
   private SiteHistory read() {
-    file.readNew(line -> history.add(SiteEntry.parse(line)));
+    reader.run();
     return history;
   }
 }

@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.security.GeneralSecurityException;
 import java.util.List;
+import java.util.Map;
 
 /**
  * A NATS server with JetStream in one site, and its client. The servers of two sites are leaf nodes
@@ -80,8 +81,8 @@ public final class SourceProcess implements Workload {
           management.addStream(
               config.sources(Source.builder().name(stream).domain("eu").build()).build());
       case "status" -> {
-        worker.put("stored", management.getStreamInfo(stream).getStreamState().getMsgCount());
-        worker.put("nanos", System.nanoTime());
+        long stored = management.getStreamInfo(stream).getStreamState().getMsgCount();
+        worker.put("status", Map.of("stored", stored, "nanos", System.nanoTime()));
       }
       case "delete" -> management.deleteStream(stream);
       default -> throw new IllegalArgumentException("unknown command " + command);

@@ -1,6 +1,7 @@
 package io.kaiku.natlab;
 
 import io.kaiku.lab.bench.process.FileTrees;
+import io.kaiku.lab.faults.Participant;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -136,7 +137,8 @@ final class StoreDamage {
   private static List<Path> files(Path store, String suffix) throws IOException {
     try (Stream<Path> paths = Files.walk(store)) {
       return paths
-          .filter(path -> store.relativize(path).toString().startsWith(DurableCluster.TOPIC + "-"))
+          .filter(
+              path -> store.relativize(path).toString().startsWith(Participant.DURABLE_TOPIC + "-"))
           .filter(path -> path.toString().endsWith(suffix))
           .sorted()
           .toList();

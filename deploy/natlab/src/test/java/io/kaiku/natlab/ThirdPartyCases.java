@@ -1,10 +1,10 @@
 package io.kaiku.natlab;
 
-import io.kaiku.interop.PeerProcess;
+import io.kaiku.lab.faults.WorkerHandle;
+import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -75,7 +75,7 @@ final class ThirdPartyCases {
       name = "mapping",
       description =
           "Ports are mapped by PCP, NAT-PMP and UPnP; needs the package miniupnpd-nftables.")
-  static final class Mapping implements Runnable {
+  static final class Mapping extends FaultCase {
     private static final String SETTINGS =
         "kaiku.reach.port-mapping = on, kaiku.node.listen = [\"/ip4/0.0.0.0/tcp/4001\","
             + " \"/ip4/0.0.0.0/udp/4001/quic-v1\"]";
@@ -96,30 +96,32 @@ final class ThirdPartyCases {
     private boolean noRestart;
 
     @Override
-    public void run() {
+    public Integer call() throws IOException {
+      return runOnce(this::run);
+    }
+
+    private void run(LabCluster<String> cluster) {
       String seed = Lab.tcp(1, Lab.relay(1));
-      Map<Integer, PeerProcess> services = new TreeMap<>();
-      for (int site = 2; site <= 4; site++) {
-        services.put(site, Lab.java(router(site), EventBusProcess.class, "eu", SETTINGS, seed));
+      List<Integer> sites = List.of(2, 3, 4);
+      sites.forEach(
+          site -> EventBusCases.start(cluster, "dc" + site, router(site), SETTINGS, seed));
+      for (int site : sites) {
+        Lab.step(
+            "reached over TCP and QUIC by " + PROTOCOLS.get(site - 2),
+            () -> mapped(cluster, site, 2));
       }
-      services.forEach(
-          (site, service) ->
-              Lab.step(
-                  "reached over TCP and QUIC by " + PROTOCOLS.get(site - 2),
-                  () -> mapped(site, service, 2)));
       if (!noRestart) {
-        services.keySet().forEach(Mapping::restart);
+        sites.forEach(Mapping::restart);
         Lab.step(
             "again after the routers have restarted with other addresses",
-            () -> services.forEach((site, service) -> mapped(site, service, 9)));
+            () -> sites.forEach(site -> mapped(cluster, site, 9)));
       }
       Lab.step(
           "no mapping is left after a stop",
           () ->
-              services.forEach(
-                  (site, service) -> {
-                    service.command("stop");
-                    service.awaitSuccess();
+              sites.forEach(
+                  site -> {
+                    cluster.stop("dc" + site);
                     Lab.sh(
                         "! ip netns exec router"
                             + site
@@ -127,17 +129,14 @@ final class ThirdPartyCases {
                   }));
     }
 
-    private static void mapped(int site, PeerProcess service, int host) {
-      Lab.awaitState(
-          service,
-          "both ports mapped and reached",
-          state ->
-              state.path("mapping").asText().equals("by " + PROTOCOLS.get(site - 2))
-                  && state
-                      .path("addresses")
-                      .asText()
-                      .contains("/45." + site + ".0." + host + "/udp/4001")
-                  && state.path("reached").asInt() == 2);
+    private static void mapped(LabCluster<String> cluster, int site, int host) {
+      WorkerHandle service = cluster.on("dc" + site);
+      cluster.await(
+          "both ports of " + service.name + " are mapped and reached",
+          () ->
+              service.text("mapping").equals("by " + PROTOCOLS.get(site - 2))
+                  && service.text("addresses").contains("/45." + site + ".0." + host + "/udp/4001")
+                  && service.get("reached") == 2);
     }
 
     private static void restart(int site) {

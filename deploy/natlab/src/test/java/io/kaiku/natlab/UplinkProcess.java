@@ -5,7 +5,6 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.EventTopic;
 import io.kaiku.streams.codec.Codec;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
@@ -17,7 +16,7 @@ import java.util.function.Supplier;
 
 /**
  * The server, the subscribers or the device of {@link UplinkCase}. Each prints {@code ready}, and
- * then its {@code state} five times a second.
+ * then its {@code state} ten times a second.
  */
 public final class UplinkProcess {
   static final String TOPIC = "readings";
@@ -136,13 +135,6 @@ public final class UplinkProcess {
 
   private static void report(Peer peer, Supplier<Map<String, Object>> state) {
     Lab.emit("ready", Map.of("peerId", peer.id().toString()));
-    var number = new AtomicInteger();
-    Lab.every(
-        200,
-        () -> {
-          Map<String, Object> fields = new HashMap<>(state.get());
-          fields.put("number", number.getAndIncrement());
-          Lab.emit("state", fields);
-        });
+    Lab.emitStates(state::get);
   }
 }

@@ -115,6 +115,15 @@ final class SoakBenchmark implements Callable<Integer> {
               counts.get("repeated"),
               counts.get("missed"),
               counts.get("plainLost")));
+      if (options.hasSites) {
+        lines.add(
+            String.format(
+                Locale.ROOT,
+                "%d calls of entities, %d writes of their table, and %d timers",
+                counts.get("entityCalls"),
+                counts.get("tableWrites"),
+                counts.get("timers")));
+      }
       lines.addAll(run.samples.lines());
     }
     run.violations.forEach(violation -> lines.add("violation: " + violation));

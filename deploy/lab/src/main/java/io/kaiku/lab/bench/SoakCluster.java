@@ -8,6 +8,7 @@ import io.kaiku.lab.bench.process.WorkerProcess;
 import io.kaiku.lab.bench.soak.SoakWorker;
 import io.kaiku.lab.bench.soak.WorkerRole;
 import io.kaiku.lab.faults.BusSetup;
+import io.kaiku.lab.faults.Participant;
 import io.kaiku.lab.faults.Traffic;
 import io.kaiku.lab.faults.WorkerCluster;
 import io.kaiku.lab.faults.WorkerHandle;
@@ -156,10 +157,13 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
     launchAll(nodes());
     if (options.hasSites) {
       await(
-          "the replicated topic exists",
+          "the replicated topic and the tables exist",
           () -> execute(Node.PUBLISHER_A, "declare " + storeBytes()).path("declared").asBoolean());
     }
     putToWork(nodes());
+    if (options.hasSites) {
+      await("the services own all entities", () -> total("buckets") == Long.SIZE);
+    }
   }
 
   /** Starts a node again, and waits until it does its work. A publisher is paused. */
@@ -253,14 +257,14 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
     if (options.hasSites && node.role() != WorkerRole.BORDER && node.role() != WorkerRole.KEEPER) {
       lines.add("kaiku.trust.home-service = admin"); // It creates the replicated topic.
     }
-    lines.add("kaiku.streams.topics." + SoakWorker.PLAIN_TOPIC + ".ordered = off");
+    lines.add("kaiku.streams.topics." + Participant.PLAIN_TOPIC + ".ordered = off");
     lines.addAll(options.settings);
     return String.join("\n", lines);
   }
 
   private List<String> topicSettings() {
     List<String> lines = new ArrayList<>();
-    String topic = "kaiku.durable.topics." + SoakWorker.DURABLE_TOPIC;
+    String topic = "kaiku.durable.topics." + Participant.DURABLE_TOPIC;
     servers.forEach(
         (keeper, address) ->
             lines.add(

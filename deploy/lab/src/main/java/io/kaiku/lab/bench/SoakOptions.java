@@ -76,7 +76,8 @@ final class SoakOptions {
       names = "--sites",
       description =
           "Connect the three data centres by border nodes, and replicate the durable topic. One"
-              + " site has a keeper group, and the others a lone keeper.")
+              + " site has a keeper group, and the others a lone keeper. The services also own"
+              + " entities and timers, whose tables are in all sites.")
   boolean hasSites;
 
   @Option(

@@ -208,14 +208,32 @@ final class SoakRun {
       }
       if (problems.isEmpty() && checker.isSettled()) {
         String lagging = cluster.execute(Node.PUBLISHER_A, "keepers").path("lagging").asText();
-        if (lagging.isEmpty()) {
+        if (!lagging.isEmpty()) {
+          problems.add("not all keepers respond and have all events: " + lagging);
+        }
+        if (options.hasSites) {
+          problems.addAll(staleTables());
+        }
+        if (problems.isEmpty()) {
           break;
         }
-        problems.add("not all keepers respond and have all events: " + lagging);
       }
       Pause.of(POLL);
     }
     return problems;
+  }
+
+  /** Describes each site whose copy of the entities' table lacks a stored write. */
+  private List<String> staleTables() {
+    List<String> stale = new ArrayList<>();
+    for (Node reader : List.of(Node.PUBLISHER_A, Node.PUBLISHER_B, Node.SUBSCRIBER_C)) {
+      JsonNode rows = cluster.execute(reader, "rows").path("rows");
+      List<String> keys = checker.staleRows(key -> rows.path(key).asLong());
+      if (!keys.isEmpty()) {
+        stale.add("the table in " + reader.dataCentre + " lacks writes of " + keys);
+      }
+    }
+    return stale;
   }
 
   private Map<String, Map<Resource, Long>> sample() {

@@ -77,11 +77,9 @@ public final class Worker {
     state.put(field, value);
   }
 
-  /** Adds a counter to the state. */
+  /** Returns a counter of the state, and adds it if it is new. */
   public AtomicLong counter(String field) {
-    var counter = new AtomicLong();
-    put(field, counter);
-    return counter;
+    return (AtomicLong) state.computeIfAbsent(field, same -> new AtomicLong());
   }
 
   /**

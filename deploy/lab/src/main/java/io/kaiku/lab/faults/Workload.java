@@ -16,5 +16,5 @@ public interface Workload {
   default void updateState() {}
 
   /** Ends the work gracefully, before the process exits. */
-  default void stop() {}
+  default void stop() throws InterruptedException {}
 }

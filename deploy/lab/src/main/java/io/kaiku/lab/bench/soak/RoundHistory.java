@@ -1,39 +1,42 @@
 package io.kaiku.lab.bench.soak;
 
+import io.kaiku.lab.faults.History;
 import io.kaiku.lab.faults.HistoryEntry;
+import io.kaiku.lab.faults.HistoryEntry.Kind;
 import io.kaiku.lab.faults.TopicHistory;
 import io.kaiku.lab.faults.Traffic;
 import io.kaiku.simkit.DurableHistoryChecker;
 import io.kaiku.simkit.HistoryChecker;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /** The history of the events and calls that were sent in one round, and its violations. */
 final class RoundHistory {
   private static final List<Traffic> SUBSCRIPTIONS = List.of(Traffic.BILLING, Traffic.AUDIT);
 
+  /** The traffic of which one handler is due each item. */
+  private static final List<Traffic> SHARED =
+      List.of(
+          Traffic.CALL,
+          Traffic.ENTITY,
+          Traffic.TIMER,
+          Traffic.GROUP,
+          Traffic.BILLING,
+          Traffic.AUDIT);
+
   final int number;
 
-  private final TopicHistory numbered = new TopicHistory();
-  private final TopicHistory plain = new TopicHistory();
-
-  /**
-   * The traffic of which one handler is due each item. A call counts as acknowledged if it has
-   * succeeded, and an event of the queue group if a subscriber has received it.
-   */
-  private final Map<Traffic, DurableHistoryChecker> shared = new EnumMap<>(Traffic.class);
-
-  private final Map<Traffic, Long> sent = new EnumMap<>(Traffic.class);
-  private final Map<Traffic, Long> failed = new EnumMap<>(Traffic.class);
-  private final Map<Traffic, Long> missed = new EnumMap<>(Traffic.class);
+  private final History history =
+      History.of(/* isOrdered= */ false, Traffic.BILLING, Traffic.AUDIT);
+  private final TopicHistory numbered = history.numbered;
+  private final TopicHistory plain = history.plain;
   private final Set<String> closed = new HashSet<>();
   private final Set<WorkerRole> killed = EnumSet.noneOf(WorkerRole.class);
   private boolean stalled;
@@ -42,44 +45,17 @@ final class RoundHistory {
   /** Starts a round in which these subscribers are due all events. */
   RoundHistory(int number, Collection<String> subscribers) {
     this.number = number;
-    for (Traffic traffic : List.of(Traffic.CALL, Traffic.GROUP, Traffic.BILLING, Traffic.AUDIT)) {
-      shared.put(traffic, new DurableHistoryChecker());
-    }
-    for (String subscriber : subscribers) {
-      record(HistoryEntry.of(subscriber, HistoryEntry.Kind.JOINING));
-      record(HistoryEntry.of(subscriber, HistoryEntry.Kind.JOINED));
-    }
+    subscribers.forEach(history::addSubscriber);
   }
 
   void record(HistoryEntry entry) {
-    String participant = entry.participant();
-    List<TopicHistory> topics = List.of(numbered, plain);
-    var event = new DurableHistoryChecker.Event(entry.event().sender(), entry.event().number());
+    history.record(entry);
     switch (entry.kind()) {
-      case SENT -> onSent(entry, event);
-      case ACKNOWLEDGED -> checkersOf(entry.traffic()).forEach(each -> each.acknowledged(event));
-      case REFUSED -> checkersOf(entry.traffic()).forEach(each -> each.refused(event));
-      case FAILED -> failed.merge(entry.traffic(), 1L, Long::sum);
-      case HANDLED -> onHandled(entry, event);
-      case MISSED -> {
-        missed.merge(entry.traffic(), entry.value(), Long::sum);
-        if (entry.traffic() == Traffic.NUMBERED) {
-          numbered.missed(participant, entry.value());
-        }
-      }
-      case JOINING -> topics.forEach(topic -> topic.joining(participant));
-      case JOINED -> topics.forEach(topic -> topic.joined(participant));
-      case CLOSING -> {
-        topics.forEach(topic -> topic.departed(participant));
-        closed.add(participant);
-      }
-      case KILLED -> {
-        topics.forEach(topic -> topic.departed(participant));
-        topics.forEach(topic -> topic.cutOff(participant));
-        killed.add(WorkerRole.of(participant));
-      }
+      case CLOSING -> closed.add(entry.participant());
+      case KILLED -> killed.add(WorkerRole.of(entry.participant()));
       case OUTAGE -> hasOutage = true;
       case STALLED -> stalled = true;
+      default -> {}
     }
     if (stalled) {
       // A bus that closes waits only for seconds until its last events are confirmed.
@@ -91,7 +67,7 @@ final class RoundHistory {
   /** Returns whether a handler has yet to receive an event that it is due. */
   boolean hasOutstanding() {
     return numbered.verdicts().stream().anyMatch(verdict -> numbered.outstanding(verdict) > 0)
-        || shared.values().stream().anyMatch(checker -> checker.verdict().lost() > 0);
+        || SHARED.stream().anyMatch(traffic -> history.verdictOn(traffic).lost() > 0);
   }
 
   /** Returns the violations, on the assumption that all events have had time to arrive. */
@@ -118,59 +94,44 @@ final class RoundHistory {
         add(found, where, "lost, which is most of them", plain.outstanding(verdict));
       }
     }
-    shared.forEach((traffic, checker) -> addShared(found, traffic, checker.verdict()));
-    failed.forEach(
-        (traffic, count) -> add(found, traffic.label(), "failed", mayFail(traffic) ? 0 : count));
-    missed.forEach(
-        (traffic, count) -> add(found, traffic.label(), "missed", mayMiss(traffic) ? 0 : count));
+    SHARED.forEach(traffic -> addShared(found, traffic, history.verdictOn(traffic)));
+    for (Traffic traffic : Traffic.values()) {
+      add(
+          found,
+          traffic.label(),
+          "failed",
+          mayFail(traffic) ? 0 : history.count(Kind.FAILED, traffic));
+      add(
+          found,
+          traffic.label(),
+          "missed",
+          mayMiss(traffic) ? 0 : history.count(Kind.MISSED, traffic));
+    }
     return found;
   }
 
   /** Returns what was sent, and the irregularities that need not be violations. */
   Map<String, Long> counts() {
     Map<String, Long> counts = new LinkedHashMap<>();
-    counts.put("orderedEvents", sent.getOrDefault(Traffic.NUMBERED, 0L));
-    counts.put("plainEvents", sent.getOrDefault(Traffic.PLAIN, 0L));
-    counts.put("durableEvents", sent.getOrDefault(Traffic.DURABLE, 0L));
-    counts.put("calls", sent.getOrDefault(Traffic.CALL, 0L));
-    counts.put("visits", sent.getOrDefault(Traffic.VISIT, 0L));
-    counts.put("failed", failed.values().stream().mapToLong(Long::longValue).sum());
-    counts.put("missed", missed.values().stream().mapToLong(Long::longValue).sum());
+    counts.put("orderedEvents", history.count(Kind.SENT, Traffic.NUMBERED));
+    counts.put("plainEvents", history.count(Kind.SENT, Traffic.PLAIN));
+    counts.put("durableEvents", history.count(Kind.SENT, Traffic.DURABLE));
+    counts.put("calls", history.count(Kind.SENT, Traffic.CALL));
+    counts.put("visits", history.count(Kind.SENT, Traffic.VISIT));
+    counts.put("entityCalls", history.count(Kind.SENT, Traffic.ENTITY));
+    counts.put("tableWrites", history.count(Kind.HANDLED, Traffic.TABLE));
+    counts.put("timers", history.count(Kind.SENT, Traffic.TIMER));
+    counts.put("failed", total(Kind.FAILED));
+    counts.put("missed", total(Kind.MISSED));
     counts.put(
-        "repeated", shared.values().stream().mapToLong(each -> each.verdict().repeated()).sum());
+        "repeated", SHARED.stream().mapToLong(each -> history.verdictOn(each).repeated()).sum());
     counts.put("plainLost", plain.verdicts().stream().mapToLong(plain::outstanding).sum());
     counts.put("stalledRounds", stalled ? 1L : 0L);
     return counts;
   }
 
-  private void onSent(HistoryEntry entry, DurableHistoryChecker.Event event) {
-    sent.merge(entry.traffic(), 1L, Long::sum);
-    checkersOf(entry.traffic()).forEach(checker -> checker.published(event));
-    if (entry.traffic() == Traffic.NUMBERED) {
-      numbered.sent(entry.event());
-    } else if (entry.traffic() == Traffic.PLAIN) {
-      plain.sent(entry.event());
-    }
-  }
-
-  private void onHandled(HistoryEntry entry, DurableHistoryChecker.Event event) {
-    switch (entry.traffic()) {
-      case NUMBERED -> {
-        numbered.delivered(entry.participant(), entry.event());
-        if (numbered.wasSent(entry.event())) {
-          checker(Traffic.GROUP).acknowledged(event);
-        }
-      }
-      case PLAIN -> plain.delivered(entry.participant(), entry.event());
-      case CALL -> checker(Traffic.CALL).completed(event, "");
-      case GROUP -> checker(Traffic.GROUP).completed(event, entry.event().key());
-      default -> {
-        // The API does not show buckets, but a key always belongs to the same one.
-        checker(entry.traffic())
-            .started(entry.participant(), entry.event().keyIndex(), entry.value());
-        checker(entry.traffic()).completed(event, entry.event().key());
-      }
-    }
+  private long total(Kind kind) {
+    return Stream.of(Traffic.values()).mapToLong(traffic -> history.count(kind, traffic)).sum();
   }
 
   private void addShared(
@@ -185,7 +146,8 @@ final class RoundHistory {
 
   private boolean mayRepeat(Traffic traffic) {
     return switch (traffic) {
-      case CALL -> false;
+      case CALL, ENTITY -> false;
+      case TIMER -> mayLoseOwner();
       case GROUP -> stalled || killed.contains(WorkerRole.SERVICE);
       default -> stalled || hasOutage || killed.contains(WorkerRole.SUBSCRIBER);
     };
@@ -193,26 +155,21 @@ final class RoundHistory {
 
   private boolean mayFail(Traffic traffic) {
     return stalled
+        || ((traffic == Traffic.ENTITY || traffic == Traffic.TIMER) && mayLoseOwner())
         || (traffic == Traffic.CALL && killed.contains(WorkerRole.SERVICE))
         || ((traffic == Traffic.DURABLE || traffic == Traffic.VISIT) && hasOutage);
   }
 
+  /** Returns whether an owner can have been killed, or been without the keepers of its table. */
+  private boolean mayLoseOwner() {
+    return stalled
+        || hasOutage
+        || Stream.of(WorkerRole.SERVICE, WorkerRole.KEEPER, WorkerRole.BORDER)
+            .anyMatch(killed::contains);
+  }
+
   private boolean mayMiss(Traffic traffic) {
     return !SUBSCRIPTIONS.contains(traffic) && (stalled || killed.contains(WorkerRole.PUBLISHER));
-  }
-
-  /** Returns the checkers that are due what a sender of this traffic sends. */
-  private List<DurableHistoryChecker> checkersOf(Traffic traffic) {
-    return switch (traffic) {
-      case NUMBERED -> List.of(checker(Traffic.GROUP));
-      case DURABLE -> SUBSCRIPTIONS.stream().map(this::checker).toList();
-      case CALL -> List.of(checker(Traffic.CALL));
-      default -> List.of();
-    };
-  }
-
-  private DurableHistoryChecker checker(Traffic traffic) {
-    return Objects.requireNonNull(shared.get(traffic));
   }
 
   private static void add(List<String> found, String where, String problem, long count) {

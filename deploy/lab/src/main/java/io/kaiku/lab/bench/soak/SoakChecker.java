@@ -3,6 +3,7 @@ package io.kaiku.lab.bench.soak;
 import io.kaiku.harness.HistoryFile;
 import io.kaiku.lab.faults.HistoryEntry;
 import io.kaiku.lab.faults.LabEvent;
+import io.kaiku.lab.faults.OwnersHistory;
 import io.kaiku.lab.faults.Traffic;
 import java.io.Closeable;
 import java.io.IOException;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 
 /**
  * Checks the history of a run while it is written, in memory that does not depend on its length.
@@ -29,6 +31,7 @@ public final class SoakChecker implements Closeable {
   private final HistoryFile.Writer log;
   private final HistoryFile.Reader reader;
   private final TreeMap<Integer, RoundHistory> open = new TreeMap<>();
+  private final OwnersHistory owners = new OwnersHistory();
   private final Set<Integer> reported = new HashSet<>();
   private final Map<String, Long> closedCounts = new LinkedHashMap<>();
 
@@ -52,6 +55,8 @@ public final class SoakChecker implements Closeable {
     var history = new RoundHistory(++round, subscribers.keySet());
     if (stalledInRound) {
       history.record(HistoryEntry.of("-", HistoryEntry.Kind.STALLED));
+    } else {
+      owners.frozen.clear();
     }
     stalledInRound = false;
     open.put(round, history);
@@ -87,11 +92,17 @@ public final class SoakChecker implements Closeable {
         close(history.number);
       }
     }
+    owners.takeViolations().forEach(text -> found.add("round " + round + ": " + text));
     if (strays > 0) {
       found.add("round " + round + ": " + strays + " altered or long overdue (" + firstStray + ")");
       strays = 0;
     }
     return found;
+  }
+
+  /** Returns the keys whose count in a copy of the entities' table lacks a stored write. */
+  public List<String> staleRows(ToLongFunction<String> countInCopy) {
+    return owners.staleRows(countInCopy);
   }
 
   /** Returns the totals of all rounds. */
@@ -108,6 +119,7 @@ public final class SoakChecker implements Closeable {
 
   private void record(String line) {
     HistoryEntry entry = HistoryEntry.parse(line);
+    owners.record(entry);
     switch (entry.kind()) {
       case JOINING -> {
         subscribers.put(entry.participant(), round);
@@ -121,9 +133,14 @@ public final class SoakChecker implements Closeable {
       }
       case STALLED -> {
         stalledInRound = true;
+        owners.frozen.add(entry.participant());
         recordSince(round - 1, entry);
       }
-      case SENT, ACKNOWLEDGED, REFUSED, HANDLED -> recordEvent(entry);
+      case SENT, ACKNOWLEDGED, DEDUPLICATED, REFUSED, HANDLED, REPLAYED -> {
+        if (entry.traffic() != Traffic.LEADER) { // Its work belongs to no round.
+          recordEvent(entry);
+        }
+      }
     }
   }
 

@@ -4,6 +4,7 @@ import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.lab.faults.HistoryEntry;
 import io.kaiku.lab.faults.HistoryEntry.Kind;
 import io.kaiku.lab.faults.LabEvent;
+import io.kaiku.lab.faults.Participant;
 import io.kaiku.lab.faults.Pause;
 import io.kaiku.lab.faults.Traffic;
 import java.time.Duration;
@@ -52,7 +53,7 @@ final class Visits {
   void visit(int round) throws InterruptedException {
     String name = "visitor-" + ++visits;
     var event = new LabEvent(name, round, 1);
-    history.accept(new HistoryEntry(name, Kind.SENT, Traffic.VISIT, event, 0));
+    history.accept(new HistoryEntry(name, Kind.SENT, Traffic.VISIT, event, 0, 0, 0));
     boolean consumes = visits % 4 == 1;
     // Each site has subscriptions of its own, and the shared one is in us.
     String site =
@@ -67,9 +68,9 @@ final class Visits {
             null,
             setup.settings());
     try (var visitor = new Participant(name, own.start(), history)) {
-      await(visitor.subscribe());
+      await(visitor.subscribe(Traffic.NUMBERED, Traffic.PLAIN));
       await(visitor.firstEvent());
-      await(visitor.readyToSend());
+      await(SoakWorker.readyToSend(visitor));
       await(visitor.send(Traffic.CALL, round));
       switch (visits % 8) {
         case 4 -> {
@@ -77,11 +78,11 @@ final class Visits {
           Instant since = Instant.now().minusSeconds(1);
           Optional<LabEvent> stored = await(visitor.send(Traffic.DURABLE, round));
           if (stored.isPresent()) {
-            await(visitor.replay(since, stored.get()));
+            await(visitor.replayUntil(since, stored.get()));
           }
         }
-        case 1, 5 -> stay(visitor.consume(Traffic.BILLING, !borders.isEmpty()));
-        case 2, 6 -> stay(visitor.serve());
+        case 1, 5 -> stay(SoakWorker.consume(visitor, Traffic.BILLING, !borders.isEmpty()));
+        case 2, 6 -> stay(SoakWorker.serve(visitor));
         default -> await(visitor.send(Traffic.PLAIN, round));
       }
       for (int i = 0; i < NUMBERED_EVENTS; i++) {
@@ -90,7 +91,7 @@ final class Visits {
       }
     } catch (ExecutionException | TimeoutException e) {
       LOG.warn("{} has failed", name, e);
-      history.accept(new HistoryEntry(name, Kind.FAILED, Traffic.VISIT, event, 0));
+      history.accept(new HistoryEntry(name, Kind.FAILED, Traffic.VISIT, event, 0, 0, 0));
     }
   }
 

@@ -3,12 +3,14 @@ package io.kaiku.lab.bench.soak;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kaiku.harness.HistoryFile;
+import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.lab.faults.HistoryEntry;
 import io.kaiku.lab.faults.LabEvent;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -16,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SoakCheckerTest {
   /** A correct round. Events 1 and 129 have the same key. */
@@ -37,6 +40,14 @@ class SoakCheckerTest {
       publisher-a SENT CALL publisher-a # 1 0
       service-a HANDLED CALL publisher-a # 1 0
       publisher-a ACKNOWLEDGED CALL publisher-a # 1 0
+      publisher-a SENT ENTITY publisher-a/key-0 # 2 0
+      service-a HANDLED ENTITY publisher-a/key-0 # 2 5
+      service-a HANDLED TABLE publisher-a/key-0 # 2 #
+      publisher-a ACKNOWLEDGED ENTITY publisher-a/key-0 # 2 0
+      publisher-a SENT TIMER publisher-a # 1 0
+      publisher-a ACKNOWLEDGED TIMER publisher-a # 1 0
+      service-b HANDLED TIMER publisher-a # 1 3
+      service-a HANDLED LEADER - 0 0 5
       """;
 
   @TempDir private Path directory;
@@ -70,6 +81,8 @@ class SoakCheckerTest {
           HANDLED BILLING                 | billing: 1 acknowledged but never handled
           HANDLED AUDIT                   | audit: 1 acknowledged but never handled
           HANDLED CALL                    | call: 1 acknowledged but never handled
+          HANDLED ENTITY                  | entity: 1 acknowledged but never handled
+          HANDLED TIMER                   | timer: 1 acknowledged but never handled
           """)
   void aMissingDeliveryIsAViolationEvenOnAStalledMachine(String removed, String violation)
       throws IOException {
@@ -93,6 +106,10 @@ class SoakCheckerTest {
           service-b HANDLED CALL publisher-a # 1 0       | call: 1 repeated
           publisher-a REFUSED CALL publisher-a # 1 0     | call: 1 handled although
           subscriber-a MISSED BILLING - 0 0 3            | billing: 3 missed
+          service-a HANDLED ENTITY publisher-a/key-0 # 2 5| entity: 1 repeated
+          service-b HANDLED TABLE publisher-a/key-0 # 2 #| a write was lost
+          service-b HANDLED TIMER publisher-a # 1 -1     | a timer was early
+          service-b HANDLED LEADER - 0 0 4               | after its successor
           """)
   void nothingExcuses(String added, String violation) throws IOException {
     append(ROUND + added + "; keeper-eu STALLED; subscriber-b KILLED; service-b KILLED");
@@ -111,6 +128,8 @@ class SoakCheckerTest {
           publisher-a FAILED CALL publisher-a # 1 0        | service-b KILLED    | call: 1 failed
           publisher-a FAILED DURABLE publisher-a # 129 0   | keeper-eu STALLED   | durable: 1 failed
           subscriber-a MISSED NUMBERED - 0 0 1              | publisher-b KILLED  | numbered: 1 missed
+          service-a HANDLED TIMER publisher-a # 1 0         | service-b KILLED    | timer: 1 repeated
+          service-b HANDLED LEADER - 0 0 4                  | service-b STALLED   | after its successor
           """)
   void onlyTheMatchingFaultExcuses(String added, String fault, String violation)
       throws IOException {
@@ -119,7 +138,12 @@ class SoakCheckerTest {
     round = checker.startRound();
     runRounds(1);
 
-    append(ROUND + added + "; keeper-us KILLED; service-b CLOSING; subscriber-b CLOSING");
+    append(
+        ROUND
+            + added
+            + "; "
+            + (added.contains("TIMER") ? "subscriber-b" : "keeper-us")
+            + " KILLED; service-b CLOSING; subscriber-b CLOSING");
     assertThat(checker.takeViolations()).singleElement().asString().contains(violation);
   }
 
@@ -177,12 +201,33 @@ class SoakCheckerTest {
   }
 
   @Test
-  void anAlteredEventHasNoIdentity() {
-    var event = new LabEvent("publisher-a", 3, 7);
+  void aLateCallAndAStaleCopyOfTheTableAreFound() throws IOException {
+    append(
+        ROUND
+            + "publisher-a SENT ENTITY publisher-a/key-0 # 1 0; service-a HANDLED ENTITY"
+            + " publisher-a/key-0 # 1 5");
 
-    assertThat(LabEvent.parse(event.content())).isEqualTo(event);
-    assertThat(List.of(event.content() + "0", event.content().replace(" 7 ", " 8 "), "", "a b c"))
-        .allMatch(content -> LabEvent.parse(content).equals(LabEvent.NONE));
+    assertThat(checker.takeViolations()).singleElement().asString().contains("out of order");
+    assertThat(checker.staleRows(key -> round)).isEmpty();
+    assertThat(checker.staleRows(key -> round - 1)).containsExactly("key-0");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 32, 1_000})
+  void anAlteredEventHasNoIdentity(int size) {
+    var event = new LabEvent("publisher-a", 3, 7);
+    Bytes content = event.content(size);
+
+    assertThat(LabEvent.withContent(content)).isEqualTo(event);
+    assertThat(
+            LabEvent.withContent(Bytes.wrap(Arrays.copyOf(content.toArray(), content.size() + 1))))
+        .isEqualTo(LabEvent.NONE);
+    for (int i = 0; i < content.size(); i++) {
+      byte[] flipped = content.toArray();
+      flipped[i] ^= 1;
+      assertThat(List.of(content.slice(0, i), Bytes.wrap(flipped)))
+          .allMatch(altered -> LabEvent.withContent(altered).equals(LabEvent.NONE));
+    }
   }
 
   private void runRounds(int count) throws IOException {
