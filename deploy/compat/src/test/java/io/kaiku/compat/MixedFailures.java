@@ -25,8 +25,7 @@ final class MixedFailures {
 
   /** Returns one line for each fault. */
   static List<String> faults(Build current, Build release) throws Exception {
-    try (var work = new WorkDirectory();
-        var replicas = new Replicas(FailingMember.class, work.path())) {
+    try (var replicas = new Replicas(FailingMember.class)) {
       var check = new MixedFailures(replicas);
       check.run(current, release);
       return check.faults;

@@ -1,16 +1,13 @@
 package io.kaiku.compat;
 
 import io.kaiku.compat.probe.FleetMember;
-import io.kaiku.lab.faults.Pause;
 import io.kaiku.trust.NetworkDirectory;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.stream.IntStream;
@@ -24,13 +21,15 @@ import java.util.stream.IntStream;
 final class MixedFleet {
   private static final List<String> CONSUMERS = List.of("durable", "group");
 
+  private final Replicas all;
   private final SortedMap<String, ProbeProcess> replicas;
   private final List<String> published = new ArrayList<>();
   private final List<String> faults = new ArrayList<>();
   private int rounds;
 
-  private MixedFleet(SortedMap<String, ProbeProcess> replicas) {
-    this.replicas = replicas;
+  private MixedFleet(Replicas all) {
+    this.all = all;
+    this.replicas = all.running();
   }
 
   /**
@@ -40,13 +39,12 @@ final class MixedFleet {
    *     by their member list
    */
   static List<String> faults(Build current, Build release, boolean hasPolicy) throws Exception {
-    try (var work = new WorkDirectory();
-        var replicas = new Replicas(FleetMember.class, work.path())) {
-      var fleet = new MixedFleet(replicas.running());
+    try (var replicas = new Replicas(FleetMember.class)) {
+      var fleet = new MixedFleet(replicas);
       String settings =
           hasPolicy
               ? MixedBus.secure(
-                  work.path(),
+                  replicas.directory,
                   /* network= */ "",
                   "shop, @members may publish, consume, keep, call, serve * as *",
                   List.of(replicas.idOf("a"), replicas.idOf("b"), replicas.idOf("c")))
@@ -59,7 +57,7 @@ final class MixedFleet {
       replicas.start("c", release);
       fleet.check("rolled-back");
       if (!hasPolicy) {
-        fleet.close(replicas, current, work.path());
+        fleet.close(current);
       }
       return fleet.faults;
     }
@@ -70,9 +68,8 @@ final class MixedFleet {
    * the one command that converts it.
    */
   static List<String> faultsAfterMissedConversion(Build current, Build release) throws Exception {
-    try (var work = new WorkDirectory();
-        var replicas = new Replicas(FleetMember.class, work.path())) {
-      var fleet = new MixedFleet(replicas.running());
+    try (var replicas = new Replicas(FleetMember.class)) {
+      var fleet = new MixedFleet(replicas);
       for (String name : Replicas.KEEPERS) {
         replicas.start(name, release);
       }
@@ -94,9 +91,8 @@ final class MixedFleet {
 
   /** Upgrades the clients of a lone keeper whose topic has publisher order, and then the keeper. */
   static List<String> faultsOfLoneKeeper(Build current, Build release) throws Exception {
-    try (var work = new WorkDirectory();
-        var replicas = new Replicas(FleetMember.class, work.path(), List.of())) {
-      var fleet = new MixedFleet(replicas.running());
+    try (var replicas = new Replicas(FleetMember.class, List.of())) {
+      var fleet = new MixedFleet(replicas);
       String keep = "kaiku.durable.keep = [orders]";
       replicas.start("a", release, keep);
       replicas.start("b", release);
@@ -110,42 +106,29 @@ final class MixedFleet {
   }
 
   /** Gives each replica a ticket in one rolling restart, and then closes the network. */
-  private void close(Replicas restarted, Build current, Path home) throws Exception {
-    NetworkDirectory network = NetworkDirectory.findOrCreate(home, "");
+  private void close(Build current) throws Exception {
+    NetworkDirectory network = NetworkDirectory.findOrCreate(all.directory, "");
     network.openUntil(Instant.now().plus(Duration.ofDays(30)));
     String ticket = "kaiku.trust.ticket = " + network.issue("keeper", List.of());
-    restarted.start("b", current, ticket);
+    all.start("b", current, ticket);
     check("closing");
-    if (runClose(current, home).stream().noneMatch(line -> line.contains(idOfOldReplica()))) {
+    String oldReplica = all.idOf("a");
+    if (runClose(current).stream().noneMatch(line -> line.contains(oldReplica))) {
       faults.add("closing: `kaiku close` has not named a replica of the release");
     }
-    restarted.start("a", current, ticket).await("address");
-    restarted.start("c", current, ticket).await("ready");
-    List<String> output = runClose(current, home);
+    all.start("a", current, ticket).await("address");
+    all.start("c", current, ticket).await("ready");
+    List<String> output = runClose(current);
     if (network.policy().policy().admitsAnyone()) {
       faults.add("closing: the network is still open: " + output);
     }
     check("closed");
   }
 
-  private String idOfOldReplica() {
-    String address = Objects.requireNonNull(replicas.get("a")).printed("address").getFirst();
-    return address.substring(address.lastIndexOf('/') + 1);
-  }
-
-  private List<String> runClose(Build current, Path home) throws Exception {
-    String seed = Objects.requireNonNull(replicas.get("b")).await("address");
-    try (var command =
-        new ProbeProcess(
-            "kaiku close",
-            Map.of("KAIKU_TRUST_HOME", home.toString(), "KAIKU_OPEN", "false"),
-            List.of(
-                "-cp",
-                current.classPathArgument(),
-                "io.kaiku.app.Main",
-                "close",
-                "--seed",
-                seed))) {
+  private List<String> runClose(Build current) throws Exception {
+    var environment = Map.of("KAIKU_TRUST_HOME", all.directory.toString(), "KAIKU_OPEN", "false");
+    List<String> words = List.of("close", "--seed", replicas.get("b").await("address"));
+    try (var command = ProbeProcess.start(current, environment, "io.kaiku.app.Main", words)) {
       return command.awaitOutput();
     }
   }
@@ -158,13 +141,8 @@ final class MixedFleet {
       }
     }
     // Buckets move to a new replica within a few rounds.
-    long deadline = System.nanoTime() + ProbeProcess.TIMEOUT.toNanos();
-    while (!isShared(publishRound())) {
-      if (System.nanoTime() - deadline > 0) {
-        throw new IllegalStateException(phase + ": a replica gets no share of the events");
-      }
-      Pause.of(Duration.ofMillis(250));
-    }
+    ProbeProcess.awaitUntil(
+        () -> isShared(publishRound()), () -> phase + ": a replica gets no share of the events");
     List<String> events = publishRound();
     for (var entry : replicas.entrySet()) {
       ProbeProcess replica = entry.getValue();
@@ -200,18 +178,14 @@ final class MixedFleet {
       IntStream.range(0, FleetMember.EVENTS).forEach(i -> events.add(prefix + "-" + i));
     }
     published.addAll(events);
-    long deadline = System.nanoTime() + ProbeProcess.TIMEOUT.toNanos();
     for (String consumer : CONSUMERS) {
-      while (!handled(consumer, events).containsAll(events)) {
-        if (System.nanoTime() - deadline > 0) {
-          throw new IllegalStateException(
+      ProbeProcess.awaitUntil(
+          () -> handled(consumer, events).containsAll(events),
+          () ->
               "the "
                   + consumer
                   + " consumers lost events: "
                   + MixedBus.differences(events, handled(consumer, events)));
-        }
-        Pause.of(Duration.ofMillis(50));
-      }
     }
     return events;
   }

@@ -3,9 +3,6 @@ package io.kaiku.compat;
 import io.kaiku.compat.probe.GroupFiles;
 import io.kaiku.compat.probe.GroupPeer;
 import io.kaiku.compat.probe.Pki;
-import io.kaiku.lab.faults.Pause;
-import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -52,19 +49,18 @@ final class MixedGroup {
   private int phases;
   private int consumed;
 
-  private MixedGroup(Build current, Build release, Variant variant, Replicas replicas, Path work) {
+  private MixedGroup(Build current, Build release, Variant variant, Replicas replicas) {
     this.current = current;
     this.release = release;
     this.variant = variant;
     this.replicas = replicas;
-    this.files = new GroupFiles(work);
-    this.pki = new Pki(release.classPathArgument(), work.resolve("pki"));
+    this.files = new GroupFiles(replicas.directory);
+    this.pki = new Pki(release.classPathArgument(), replicas.directory.resolve("pki"));
   }
 
   static void run(Build current, Build release, Variant variant) throws Exception {
-    try (var work = new WorkDirectory();
-        var replicas = new Replicas(GroupPeer.class, work.path(), List.of())) {
-      var group = new MixedGroup(current, release, variant, replicas, work.path());
+    try (var replicas = new Replicas(GroupPeer.class, List.of())) {
+      var group = new MixedGroup(current, release, variant, replicas);
       try {
         group.found();
         group.requireNoTable();
@@ -140,11 +136,10 @@ final class MixedGroup {
       start(member, current);
       manage("replicated");
     }
-    long deadline = System.nanoTime() + ProbeProcess.TIMEOUT.toNanos();
-    for (String result = tryTable(); !result.equals("written"); result = tryTable()) {
-      require(System.nanoTime() - deadline < 0, "the upgraded group takes no table: " + result);
-      Pause.of(Duration.ofMillis(200));
-    }
+    ProbeProcess.awaitUntil(
+        () -> tryTable().equals("written"),
+        () ->
+            "the upgraded group takes no table: " + clients.getFirst().printed("table").getLast());
   }
 
   private void installSnapshots() throws Exception {
@@ -163,12 +158,9 @@ final class MixedGroup {
   private void replaceDisk(String member, Build build, String leader) throws Exception {
     lead(leader);
     manage("checkpoint " + leader);
-    long deadline = System.nanoTime() + ProbeProcess.TIMEOUT.toNanos();
-    while (!files.dependsOnSnapshot(leader)) {
-      require(
-          System.nanoTime() - deadline < 0, "the leader has not replaced its log with a snapshot");
-      Pause.of(Duration.ofMillis(50));
-    }
+    ProbeProcess.awaitUntil(
+        () -> files.dependsOnSnapshot(leader),
+        () -> "the leader has not replaced its log with a snapshot");
     replicas.stop(member);
     for (String data : List.of("events", "group-log")) {
       WorkDirectory.delete(files.directory().resolve(member).resolve(data));

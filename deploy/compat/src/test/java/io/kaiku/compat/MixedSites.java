@@ -23,8 +23,7 @@ final class MixedSites {
 
   /** Returns one line for each fault. */
   static List<String> faults(Build current, Build release) throws Exception {
-    try (var work = new WorkDirectory();
-        var replicas = new Replicas(SiteKeeper.class, work.path(), List.of())) {
+    try (var replicas = new Replicas(SiteKeeper.class, List.of())) {
       var check = new MixedSites(replicas);
       check.start("eu", release);
       check.start("us", release).execute("replicate eu us");

@@ -21,9 +21,8 @@ final class MixedTrust {
   private MixedTrust() {}
 
   static void run(Build first, Build second) throws Exception {
-    try (var work = new WorkDirectory();
-        var peers = new Replicas(CertifiedPeer.class, work.path(), List.of())) {
-      var firstPki = new Pki(first.classPathArgument(), work.path().resolve("pki"));
+    try (var peers = new Replicas(CertifiedPeer.class, List.of())) {
+      var firstPki = new Pki(first.classPathArgument(), peers.directory.resolve("pki"));
       var secondPki = new Pki(second.classPathArgument(), firstPki.directory());
       firstPki.create("billing");
       secondPki.issue("orders");

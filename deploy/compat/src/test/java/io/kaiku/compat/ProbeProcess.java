@@ -3,14 +3,16 @@ package io.kaiku.compat;
 import io.kaiku.harness.ChildProcess;
 import io.kaiku.harness.Jvm;
 import io.kaiku.harness.Transcript;
+import io.kaiku.lab.faults.Pause;
 import java.io.IOException;
-import java.net.URISyntaxException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /** A JVM that runs a program on the class path of a build, and the lines that it has printed. */
 final class ProbeProcess implements AutoCloseable {
@@ -22,21 +24,48 @@ final class ProbeProcess implements AutoCloseable {
   private final Transcript<String> lines = new Transcript<>();
 
   /** Starts a program of the package {@code probe}. */
-  static ProbeProcess probe(Build build, Class<?> program, String... arguments)
-      throws IOException, URISyntaxException {
+  static ProbeProcess probe(Build build, Class<?> program, String... arguments) throws IOException {
     return probe(build, Map.of(), program, arguments);
   }
 
   /** Starts a program of the package {@code probe} with additional environment variables. */
   static ProbeProcess probe(
       Build build, Map<String, String> environment, Class<?> program, String... arguments)
-      throws IOException, URISyntaxException {
-    Path location = Path.of(program.getProtectionDomain().getCodeSource().getLocation().toURI());
-    List<String> command =
-        new ArrayList<>(
-            List.of("-cp", build.with(location).classPathArgument(), program.getName()));
-    command.addAll(List.of(arguments));
-    return new ProbeProcess(program.getSimpleName(), environment, command);
+      throws IOException {
+    Path location = Jvm.locationOf(program);
+    return start(
+        build.classPath().contains(location) ? build : build.with(location),
+        environment,
+        program.getName(),
+        List.of(arguments));
+  }
+
+  /** Starts a main class of a build. The launcher's AOT cache applies to the build of this JVM. */
+  static ProbeProcess start(
+      Build build, Map<String, String> environment, String main, List<String> arguments)
+      throws IOException {
+    List<String> command = new ArrayList<>();
+    String cache = System.getProperty("kaiku.aot-cache", "");
+    if (!cache.isEmpty() && build.equals(Build.current(build.source()))) {
+      command.addAll(List.of("-XX:AOTCache=" + cache, "-Xlog:aot=off", "-Xlog:cds=off"));
+    }
+    command.addAll(List.of("-cp", build.classPathArgument(), main));
+    command.addAll(arguments);
+    return new ProbeProcess(main, environment, command);
+  }
+
+  /**
+   * Checks a condition until it holds, and throws with a description of the fault after the
+   * timeout.
+   */
+  static void awaitUntil(Callable<Boolean> condition, Supplier<String> fault) throws Exception {
+    long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+    while (!condition.call()) {
+      if (System.nanoTime() - deadlineNanos > 0) {
+        throw new IllegalStateException(fault.get());
+      }
+      Pause.of(Duration.ofMillis(100));
+    }
   }
 
   /** Starts {@code java} with arguments. The name appears in error messages. */

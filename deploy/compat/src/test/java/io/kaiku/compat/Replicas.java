@@ -17,7 +17,8 @@ final class Replicas implements AutoCloseable {
   static final List<String> KEEPERS = List.of("a", "b", "c");
 
   private final Class<?> program;
-  private final Path directory;
+  private final WorkDirectory work = new WorkDirectory();
+  final Path directory = work.path();
   private final String settings;
   private final SortedMap<String, ProbeProcess> running = new TreeMap<>();
 
@@ -25,14 +26,14 @@ final class Replicas implements AutoCloseable {
    * Prepares the keepers a, b and c for a probe that takes its name, its data directory, settings,
    * and seeds.
    */
-  Replicas(Class<?> program, Path directory) throws IOException {
-    this(program, directory, KEEPERS);
+  Replicas(Class<?> program) throws IOException {
+    this(program, KEEPERS);
   }
 
   /** Prepares the given keepers. Without any, the topic is not in the settings. */
-  Replicas(Class<?> program, Path directory, List<String> keeperNames) throws IOException {
+  Replicas(Class<?> program, List<String> keeperNames) throws IOException {
     this.program = program;
-    this.directory = directory;
+
     List<String> keepers = new ArrayList<>();
     for (String name : keeperNames) {
       keepers.add(idOf(name));
@@ -76,7 +77,7 @@ final class Replicas implements AutoCloseable {
   void startGroup(Build release) throws Exception {
     List<String> ids = new ArrayList<>();
     for (String name : KEEPERS) {
-      start(name, release).await("address");
+      start(name, release);
       ids.add("eu=" + idOf(name));
     }
     require(release, "group found " + String.join(" ", ids), "healthy");
@@ -85,14 +86,11 @@ final class Replicas implements AutoCloseable {
 
   /** Runs the command of a build against the running replicas, and returns its output. */
   List<String> command(Build build, String words) throws Exception {
-    List<String> arguments =
-        new ArrayList<>(List.of("-cp", build.classPathArgument(), "io.kaiku.app.Main"));
-    arguments.addAll(List.of(words.split(" ")));
+    List<String> arguments = new ArrayList<>(List.of(words.split(" ")));
     for (ProbeProcess seed : running.values()) {
       arguments.addAll(List.of("--seed", seed.await("address")));
     }
-    try (var command =
-        new ProbeProcess("kaiku " + words, Map.of("KAIKU_OPEN", "true"), arguments)) {
+    try (var command = ProbeProcess.start(build, Map.of(), "io.kaiku.app.Main", arguments)) {
       return command.awaitOutput();
     }
   }
@@ -129,7 +127,8 @@ final class Replicas implements AutoCloseable {
   }
 
   @Override
-  public void close() {
+  public void close() throws IOException {
     running.values().forEach(ProbeProcess::close);
+    work.close();
   }
 }

@@ -32,9 +32,8 @@ record ConnectivityCases(String listenAddress, String security) {
       var pongs = kaiku.awaitCount("pong", PINGS, is("pong"));
       kaiku.awaitSuccess();
       for (var pong : pongs) {
-        if (!(pong.path("rttMillis").asDouble() > 0)) {
-          throw kaiku.failed("reported no round-trip time: " + pong);
-        }
+        kaiku.require(
+            pong.path("rttMillis").asDouble() > 0, "reported no round-trip time: " + pong);
       }
       return "rttMillis " + pongs.getLast().path("rttMillis").asText();
     }
@@ -112,9 +111,7 @@ record ConnectivityCases(String listenAddress, String security) {
         PeerProcess.foreign(
             language, security.isEmpty() ? dial : join(List.of(dial), "--security", security))) {
       var result = foreign.await("result", is("result"));
-      if (!result.path("ok").asBoolean()) {
-        throw foreign.failed("reported " + result);
-      }
+      foreign.require(result.path("ok").asBoolean(), "reported " + result);
       foreign.awaitSuccess();
       return result;
     }

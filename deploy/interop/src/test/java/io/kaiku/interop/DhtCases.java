@@ -200,13 +200,10 @@ final class DhtCases {
    */
   static JsonNode awaitForeignResult(PeerProcess foreign, String line, String field, String text) {
     var op = line.substring(0, line.indexOf(' '));
-    Predicate<JsonNode> isResponse = event -> event.path("op").asText().equals(op);
+    Predicate<JsonNode> isResponse = PeerProcess.has("op", op);
     retry(
         () -> {
-          int before = foreign.events(isResponse).size();
-          foreign.command(line);
-          var response =
-              foreign.awaitCount("a response to " + line, before + 1, isResponse).getLast();
+          var response = foreign.request(line, isResponse);
           if (!response.path(field).toString().contains(text)) {
             foreign.eventsFrom(Integer.MAX_VALUE, RETRY_PAUSE);
             throw foreign.failed("responded to " + line + " with " + response);

@@ -34,12 +34,7 @@ final class DiscoveryCases {
             PeerProcess.startWrapped(
                 lan.execPrefix(2),
                 "interop/peer",
-                language,
-                "listen",
-                "--lan",
-                "on",
-                "--listen",
-                ALL_INTERFACES)) {
+                (language + " listen --lan on --listen " + ALL_INTERFACES).split(" "))) {
       kaiku.await("a connection", is("connected").and(about(foreign)));
       var found = foreign.await("the Kaiku peer on the LAN", is("found").and(about(kaiku)));
       return found.path("addresses").path(0).asText();
@@ -71,18 +66,11 @@ final class DiscoveryCases {
       foreign.await("a connection", is("connected"));
       foreign.command("meet-register " + point.peerId() + " " + NAMESPACE);
       long ttlSeconds = foreign.await("a registration", is("registered")).path("ttl").asLong();
-      foreign.command("meet-discover " + point.peerId() + " " + NAMESPACE);
-      assertDiscoveredOnly(
-          foreign,
-          foreign.awaitCount("a discovery response", 1, is("discovered")).getLast(),
-          foreign);
+      String discover = "meet-discover " + point.peerId() + " " + NAMESPACE;
+      assertDiscoveredOnly(foreign, foreign.request(discover, is("discovered")), foreign);
       try (var kaiku = PeerProcess.kaikuNode("--rendezvous", point.address())) {
         kaiku.await("a connection", is("connected").and(about(foreign)));
-        foreign.command("meet-discover " + point.peerId() + " " + NAMESPACE);
-        assertDiscoveredOnly(
-            foreign,
-            foreign.awaitCount("a discovery response", 2, is("discovered")).getLast(),
-            kaiku);
+        assertDiscoveredOnly(foreign, foreign.request(discover, is("discovered")), kaiku);
       }
       return "registered for " + ttlSeconds + " s; the cookie returns only new peers";
     }

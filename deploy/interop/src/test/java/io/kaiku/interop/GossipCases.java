@@ -304,12 +304,9 @@ final class GossipCases {
    */
   static void awaitMesh(PeerProcess foreign, String... wanted) {
     long deadlineNanos = System.nanoTime() + PeerProcess.TIMEOUT.toNanos();
-    int requests = foreign.events(is("peers")).size(); // earlier responses are stale
+
     while (true) {
-      foreign.command("peers");
-      requests++;
-      var mesh =
-          foreign.awaitCount("peers", requests, is("peers")).getLast().path("mesh").path(TOPIC);
+      var mesh = foreign.request("peers", is("peers")).path("mesh").path(TOPIC);
       if (containsAll(mesh, wanted)) {
         return;
       }

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import java.util.function.Supplier;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -16,6 +17,23 @@ import picocli.CommandLine.Parameters;
 public final class Interop implements Callable<Integer> {
   /** The peers that have only the transports for browsers. */
   private static final List<String> CLIENTS = List.of("browser", "wasm", "go-0.36");
+
+  private record Transport(String suffix, String address, String security) {}
+
+  private static final List<Transport> TRANSPORTS =
+      List.of(
+          new Transport("-tls", PeerProcess.LOCAL, "tls"),
+          new Transport("-ws", PeerProcess.LOCAL + "/ws", "noise"),
+          new Transport("-quic", PeerProcess.LOCAL_QUIC, "tls"));
+
+  /** A transport on which some peers can only dial Kaiku. */
+  private record Listener(String suffix, String address, List<String> dialers) {}
+
+  private static final List<Listener> LISTENERS =
+      List.of(
+          new Listener("-webtransport", PeerProcess.LOCAL_WEBTRANSPORT, CLIENTS),
+          new Listener("-webrtc", PeerProcess.LOCAL_WEBRTC, List.of("go", "browser", "wasm")),
+          new Listener("-ws", PeerProcess.LOCAL + "/ws", List.of("wasm")));
 
   @Option(names = "--messages")
   private int messages = 1_000;
@@ -66,124 +84,84 @@ public final class Interop implements Callable<Integer> {
     var gossip = new GossipCases(messages, PeerProcess.LOCAL, "noise");
     List<InteropCase> cases = new ArrayList<>();
     for (var peer : languages) {
-      var outbound = "we-dial";
-      cases.add(new InteropCase(peer, outbound, "ping", () -> connectivity.kaikuPings(peer)));
-      cases.add(
-          new InteropCase(peer, outbound, "identify", () -> connectivity.kaikuIdentifies(peer)));
-      cases.add(new InteropCase(peer, outbound, "echo", () -> connectivity.kaikuSendsEcho(peer)));
-      cases.add(
-          new InteropCase(peer, outbound, "gossip-signed", () -> gossip.kaikuDials(peer, "sign")));
-      cases.add(
-          new InteropCase(
-              peer, outbound, "gossip-unsigned", () -> gossip.kaikuDials(peer, "nosign")));
-      cases.add(new InteropCase(peer, outbound, "restart", () -> gossip.kaikuRedials(peer)));
-      cases.add(new InteropCase(peer, outbound, "members", () -> gossip.withMemberList(peer)));
-      cases.add(new InteropCase(peer, outbound, "dht", () -> DhtCases.withForeignServers(peer)));
-      var inbound = "they-dial";
-      cases.add(new InteropCase(peer, inbound, "ping", () -> connectivity.foreignPings(peer)));
-      cases.add(
-          new InteropCase(peer, inbound, "identify", () -> connectivity.foreignIdentifies(peer)));
-      cases.add(new InteropCase(peer, inbound, "echo", () -> connectivity.foreignSendsEcho(peer)));
-      cases.add(
-          new InteropCase(
-              peer, inbound, "listen", () -> connectivity.foreignSendsEchoToListen(peer)));
-      cases.add(
-          new InteropCase(peer, inbound, "gossip-signed", () -> gossip.foreignDials(peer, "sign")));
-      cases.add(
-          new InteropCase(
-              peer, inbound, "gossip-unsigned", () -> gossip.foreignDials(peer, "nosign")));
-      cases.add(new InteropCase(peer, inbound, "restart", () -> gossip.foreignRedials(peer)));
-      cases.add(new InteropCase(peer, inbound, "dht", () -> DhtCases.withKaikuServer(peer)));
+      var outbound = new Rows(cases, peer, "we-dial");
+      var inbound = new Rows(cases, peer, "they-dial");
+      outbound.addKaikuProbes("", connectivity);
+      outbound.add("gossip-signed", () -> gossip.kaikuDials(peer, "sign"));
+      outbound.add("gossip-unsigned", () -> gossip.kaikuDials(peer, "nosign"));
+      outbound.add("restart", () -> gossip.kaikuRedials(peer));
+      outbound.add("members", () -> gossip.withMemberList(peer));
+      outbound.add("dht", () -> DhtCases.withForeignServers(peer));
+      inbound.addForeignProbes("", connectivity);
+      inbound.add("listen", () -> connectivity.foreignSendsEchoToListen(peer));
+      inbound.add("gossip-signed", () -> gossip.foreignDials(peer, "sign"));
+      inbound.add("gossip-unsigned", () -> gossip.foreignDials(peer, "nosign"));
+      inbound.add("restart", () -> gossip.foreignRedials(peer));
+      inbound.add("dht", () -> DhtCases.withKaikuServer(peer));
       if (peer.equals("go")) {
         cases.addAll(IpfsRecordCases.cases());
         cases.addAll(PersonaCases.cases());
-        cases.add(new InteropCase(peer, inbound, "leaf", () -> LeafCases.toSubscriber(peer)));
-        cases.add(new InteropCase(peer, inbound, "shared-records", SharedRecordCases::goClient));
+        inbound.add("leaf", () -> LeafCases.toSubscriber(peer));
+        inbound.add("shared-records", SharedRecordCases::goClient);
       }
       cases.addAll(GossipVersionCases.cases(peer, messages));
-      cases.addAll(transportCases("tls", PeerProcess.LOCAL, "tls", peer, messages));
-      cases.addAll(transportCases("ws", PeerProcess.LOCAL + "/ws", "noise", peer, messages));
-      cases.addAll(transportCases("quic", PeerProcess.LOCAL_QUIC, "tls", peer, messages));
-      cases.add(new InteropCase(peer, outbound, "lan", () -> DiscoveryCases.onLan(peer)));
-      cases.add(
-          new InteropCase(peer, outbound, "relay", () -> RelayCases.throughForeignRelay(peer)));
-      cases.add(new InteropCase(peer, inbound, "relay", () -> RelayCases.throughKaikuRelay(peer)));
+      for (Transport transport : TRANSPORTS) {
+        var probes = new ConnectivityCases(transport.address, transport.security);
+        var events = new GossipCases(messages, transport.address, transport.security);
+        outbound.addKaikuProbes(transport.suffix, probes);
+        outbound.add("gossip" + transport.suffix, () -> events.kaikuDials(peer, "sign"));
+        inbound.addForeignProbes(transport.suffix, probes);
+        inbound.add("gossip" + transport.suffix, () -> events.foreignDials(peer, "sign"));
+      }
+      outbound.add("lan", () -> DiscoveryCases.onLan(peer));
+      outbound.add("relay", () -> RelayCases.throughForeignRelay(peer));
+      inbound.add("relay", () -> RelayCases.throughKaikuRelay(peer));
       if (!peer.equals("js")) {
         cases.addAll(NatTraversalCases.cases(peer));
-        cases.add(
-            new InteropCase(
-                peer, outbound, "request", () -> RequestCases.toForeignResponder(peer)));
-        cases.add(
-            new InteropCase(peer, inbound, "request", () -> RequestCases.toKaikuResponder(peer)));
+        outbound.add("request", () -> RequestCases.toForeignResponder(peer));
+        inbound.add("request", () -> RequestCases.toKaikuResponder(peer));
       }
       if (peer.equals("rust")) {
-        cases.add(
-            new InteropCase(
-                peer, outbound, "rendezvous", () -> DiscoveryCases.withForeignRendezvous(peer)));
-        cases.add(
-            new InteropCase(
-                peer, inbound, "rendezvous", () -> DiscoveryCases.withKaikuRendezvous(peer)));
+        outbound.add("rendezvous", () -> DiscoveryCases.withForeignRendezvous(peer));
+        inbound.add("rendezvous", () -> DiscoveryCases.withKaikuRendezvous(peer));
       } else {
-        cases.add(new InteropCase(peer, inbound, "network-key", () -> gossip.withNetworkKey(peer)));
+        inbound.add("network-key", () -> gossip.withNetworkKey(peer));
       }
     }
-    for (var peer : peers.stream().filter(CLIENTS::contains).toList()) {
-      cases.addAll(listenerCases("webtransport", PeerProcess.LOCAL_WEBTRANSPORT, peer, messages));
-    }
-    for (var peer : peers.stream().filter(List.of("go", "browser", "wasm")::contains).toList()) {
-      cases.addAll(listenerCases("webrtc", PeerProcess.LOCAL_WEBRTC, peer, messages));
-    }
-    if (peers.contains("wasm")) {
-      cases.addAll(listenerCases("ws", PeerProcess.LOCAL + "/ws", "wasm", messages));
+    for (Listener listener : LISTENERS) {
+      for (var peer : peers.stream().filter(listener.dialers::contains).toList()) {
+        var inbound = new Rows(cases, peer, "they-dial");
+        var events = new GossipCases(messages, listener.address, "");
+        inbound.addForeignProbes(listener.suffix, new ConnectivityCases(listener.address, ""));
+        inbound.add("gossip" + listener.suffix, () -> events.foreignDialsListener(peer));
+      }
     }
     if (languages.size() > 1) {
-      cases.add(
-          new InteropCase("all", "mesh", "gossip-signed", () -> gossip.mesh(languages, "sign")));
-      cases.add(
-          new InteropCase(
-              "all", "mesh", "gossip-unsigned", () -> gossip.mesh(languages, "nosign")));
-      cases.add(new InteropCase("all", "mesh", "dht-mixed", () -> DhtCases.mixed(languages)));
+      var mesh = new Rows(cases, "all", "mesh");
+      mesh.add("gossip-signed", () -> gossip.mesh(languages, "sign"));
+      mesh.add("gossip-unsigned", () -> gossip.mesh(languages, "nosign"));
+      mesh.add("dht-mixed", () -> DhtCases.mixed(languages));
     }
     return cases;
   }
 
-  /** Returns the cases of a transport that Kaiku only listens on. */
-  private static List<InteropCase> listenerCases(
-      String transport, String listenAddress, String peer, int messages) {
-    var connectivity = new ConnectivityCases(listenAddress, "");
-    var gossip = new GossipCases(messages, listenAddress, "");
-    var inbound = "they-dial";
-    return List.of(
-        new InteropCase(peer, inbound, "ping-" + transport, () -> connectivity.foreignPings(peer)),
-        new InteropCase(
-            peer, inbound, "identify-" + transport, () -> connectivity.foreignIdentifies(peer)),
-        new InteropCase(
-            peer, inbound, "echo-" + transport, () -> connectivity.foreignSendsEcho(peer)),
-        new InteropCase(
-            peer, inbound, "gossip-" + transport, () -> gossip.foreignDialsListener(peer)));
-  }
+  /** Adds the cases of one peer and direction to a list. */
+  private record Rows(List<InteropCase> cases, String peer, String direction) {
+    void add(String name, Supplier<String> run) {
+      cases.add(new InteropCase(peer, direction, name, run));
+    }
 
-  private static List<InteropCase> transportCases(
-      String transport, String listenAddress, String security, String peer, int messages) {
-    var connectivity = new ConnectivityCases(listenAddress, security);
-    var gossip = new GossipCases(messages, listenAddress, security);
-    var outbound = "we-dial";
-    var inbound = "they-dial";
-    return List.of(
-        new InteropCase(peer, outbound, "ping-" + transport, () -> connectivity.kaikuPings(peer)),
-        new InteropCase(
-            peer, outbound, "identify-" + transport, () -> connectivity.kaikuIdentifies(peer)),
-        new InteropCase(
-            peer, outbound, "echo-" + transport, () -> connectivity.kaikuSendsEcho(peer)),
-        new InteropCase(
-            peer, outbound, "gossip-" + transport, () -> gossip.kaikuDials(peer, "sign")),
-        new InteropCase(peer, inbound, "ping-" + transport, () -> connectivity.foreignPings(peer)),
-        new InteropCase(
-            peer, inbound, "identify-" + transport, () -> connectivity.foreignIdentifies(peer)),
-        new InteropCase(
-            peer, inbound, "echo-" + transport, () -> connectivity.foreignSendsEcho(peer)),
-        new InteropCase(
-            peer, inbound, "gossip-" + transport, () -> gossip.foreignDials(peer, "sign")));
+    void addKaikuProbes(String suffix, ConnectivityCases probes) {
+      add("ping" + suffix, () -> probes.kaikuPings(peer));
+      add("identify" + suffix, () -> probes.kaikuIdentifies(peer));
+      add("echo" + suffix, () -> probes.kaikuSendsEcho(peer));
+    }
+
+    void addForeignProbes(String suffix, ConnectivityCases probes) {
+      add("ping" + suffix, () -> probes.foreignPings(peer));
+      add("identify" + suffix, () -> probes.foreignIdentifies(peer));
+      add("echo" + suffix, () -> probes.foreignSendsEcho(peer));
+    }
   }
 
   /** Returns the {@code deploy} directory, which the system property {@code kaiku.deploy} names. */

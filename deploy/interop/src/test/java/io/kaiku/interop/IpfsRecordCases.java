@@ -98,9 +98,9 @@ final class IpfsRecordCases {
       }
 
       try (var notListening = DhtCases.command(server, "provide", "film")) {
-        if (notListening.await("provided", is("provided")).path("told").asInt(-1) != 0) {
-          throw notListening.failed("reports a provider without addresses as stored");
-        }
+        notListening.require(
+            notListening.await("provided", is("provided")).path("told").asInt(-1) == 0,
+            "reports a provider without addresses as stored");
       }
       return "providers by CID, also 200 of " + MANY_PROVIDERS + "; none without an address";
     }

@@ -96,19 +96,10 @@ public final class NatTraversalCases {
     PeerProcess foreign =
         startForeign(2, "port-restricted", "--nat", "on", "--topic", "news", "--via", via);
     foreign.await("a reservation", is("reserved"));
-    PeerProcess kaiku;
-    if (kaikuDials) {
-      kaiku =
-          startKaiku(
-              3,
-              "port-restricted",
-              "--print-events",
-              "--topic",
-              "news",
-              "--seed",
-              via + "/p2p-circuit/p2p/" + foreign.peerId());
-    } else {
-      kaiku = startKaiku(3, "port-restricted", "--print-events", "--topic", "news", "--seed", via);
+    String seed = kaikuDials ? via + "/p2p-circuit/p2p/" + foreign.peerId() : via;
+    PeerProcess kaiku =
+        startKaiku(3, "port-restricted", "--print-events", "--topic", "news", "--seed", seed);
+    if (!kaikuDials) {
       var unused = kaiku.awaitLog("is reached through the relay");
       foreign.command("dial " + via + "/p2p-circuit/p2p/" + kaiku.peerId());
     }
@@ -153,11 +144,15 @@ public final class NatTraversalCases {
       int site, String nat, String program, List<String> command, String... arguments) {
     PeerProcess.startWrapped(List.of(), "natlab/lab", "site", "" + site, nat).awaitSuccess();
     String host = nat.equals("public") ? "45." + site + ".0.2" : "192.168." + site + ".2";
-    List<String> listening = List.of(PeerProcess.join(command, "--listen", "/ip4/" + host + port));
-    return PeerProcess.startWrapped(
-        List.of("ip", "netns", "exec", "host" + site),
+    return PeerProcess.startIn(
+        "host" + site,
         program,
-        PeerProcess.join(listening, arguments));
+        String.join(" ", command)
+            + " --listen /ip4/"
+            + host
+            + port
+            + " "
+            + String.join(" ", arguments));
   }
 
   private String addressOf(int site, PeerProcess peer) {

@@ -83,6 +83,13 @@ public final class PeerProcess implements AutoCloseable {
     return start(program, List.of(join(command, file)), arguments);
   }
 
+  /**
+   * Starts a program from {@code deploy/} in a network namespace. Spaces separate the arguments.
+   */
+  public static PeerProcess startIn(String namespace, String program, String line) {
+    return startWrapped(List.of("ip", "netns", "exec", namespace), program, line.split(" "));
+  }
+
   /** Starts a go, rust or js peer with {@code deploy/interop/peer}. */
   static PeerProcess foreign(String language, String... arguments) {
     var program = Interop.deploy().resolve("interop/peer").toString();
@@ -137,13 +144,17 @@ public final class PeerProcess implements AutoCloseable {
 
   /** Returns a predicate that matches the events of the given type. */
   public static Predicate<JsonNode> is(String kind) {
-    return event -> event.path("event").asText().equals(kind);
+    return has("event", kind);
+  }
+
+  /** Returns a predicate that matches the events in which a field has a text. */
+  public static Predicate<JsonNode> has(String field, String text) {
+    return event -> event.path(field).asText().equals(text);
   }
 
   /** Returns a predicate that matches the events whose {@code peerId} is that of the given peer. */
-  static Predicate<JsonNode> about(PeerProcess peer) {
-    String id = peer.peerId();
-    return event -> event.path("peerId").asText().equals(id);
+  public static Predicate<JsonNode> about(PeerProcess peer) {
+    return has("peerId", peer.peerId());
   }
 
   /** Waits for the {@code ready} event and returns its peer ID. */
@@ -224,6 +235,20 @@ public final class PeerProcess implements AutoCloseable {
   /** Writes a line to the process's standard input. */
   public void command(String line) {
     write((line + "\n").getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** Sends a command, and returns the first matching event that follows. */
+  public JsonNode request(String line, Predicate<JsonNode> response) {
+    int before = events(response).size();
+    command(line);
+    return awaitCount("a response to " + line, before + 1, response).getLast();
+  }
+
+  /** Fails with a description of the problem unless a condition holds. */
+  void require(boolean condition, String description) {
+    if (!condition) {
+      throw failed(description);
+    }
   }
 
   void write(byte[] bytes) {

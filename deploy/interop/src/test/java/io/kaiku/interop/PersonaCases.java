@@ -60,9 +60,9 @@ final class PersonaCases {
                     .asText()));
       }
       String address = caller.await("the SYNC", is("synced")).path("address").asText();
-      if (!address.equals(callee.transport().addresses().getFirst().withoutPeerId().toString())) {
-        throw caller.failed("has read another address");
-      }
+      caller.require(
+          address.equals(callee.transport().addresses().getFirst().withoutPeerId().toString()),
+          "has read another address");
       return "all four messages, sealed and opened by crypto/hpke";
     }
   }

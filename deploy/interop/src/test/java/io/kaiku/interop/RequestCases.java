@@ -14,18 +14,10 @@ final class RequestCases {
     try (var foreign = PeerProcess.foreignListener(language);
         var kaiku =
             PeerProcess.kaiku(
-                "request",
-                PROTOCOL,
-                "\"tea\"",
-                "--json",
-                "--timeout",
-                "60",
-                "--seed",
-                foreign.address())) {
+                ("request " + PROTOCOL + " \"tea\" --json --timeout 60 --seed " + foreign.address())
+                    .split(" "))) {
       String response = kaiku.await("a response", is("response")).path("data").asText().strip();
-      if (!response.equals("\"TEA\"")) {
-        throw kaiku.failed("received the response " + response);
-      }
+      kaiku.require(response.equals("\"TEA\""), "received the response " + response);
       kaiku.awaitSuccess();
       return response;
     }
@@ -48,9 +40,7 @@ final class RequestCases {
                       event.path("from").asText().equals(caller)
                           && event.path("data").asText().strip().equals("\"tea\"")));
       return foreign
-          .await(
-              "the response",
-              is("response").and(event -> event.path("text").asText().equals("TEA")))
+          .await("the response", is("response").and(PeerProcess.has("text", "TEA")))
           .path("text")
           .toString();
     }

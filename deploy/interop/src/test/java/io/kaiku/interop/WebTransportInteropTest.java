@@ -208,10 +208,7 @@ class WebTransportInteropTest {
 
   /** Sends a command, and returns its response. Fails if that is an error. */
   private JsonNode request(String command, String response) {
-    Predicate<JsonNode> outcome = is(response).or(is("error"));
-    int before = client.events(outcome).size();
-    client.command(command);
-    JsonNode event = client.awaitCount(response, before + 1, outcome).getLast();
+    JsonNode event = client.request(command, is(response).or(is("error")));
     assertThat(event.path("event").asText()).as("%s", event).isEqualTo(response);
     return event;
   }

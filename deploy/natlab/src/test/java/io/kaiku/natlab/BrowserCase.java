@@ -32,13 +32,9 @@ final class BrowserCase implements Runnable {
     PeerProcess relay =
         Lab.kaiku(
             relayHost,
-            "relay",
-            "--json",
-            "--stun-service=" + !withoutStun,
-            "--admin=9100",
-            "--listen",
-            "/ip4/0.0.0.0/tcp/4001/ws",
-            "/ip4/0.0.0.0/udp/4001/quic-v1");
+            "relay --json --stun-service="
+                + !withoutStun
+                + " --admin=9100 --listen /ip4/0.0.0.0/tcp/4001/ws /ip4/0.0.0.0/udp/4001/quic-v1");
     String dialerHost = Lab.site(2, "port-restricted");
     String listenerHost = Lab.site(3, "port-restricted");
     String relayAddress = "/ip4/" + RELAY_HOST + "/tcp/4001/ws/p2p/" + relay.peerId();
@@ -75,17 +71,10 @@ final class BrowserCase implements Runnable {
   }
 
   private static PeerProcess browser(String host, String relay) {
-    return PeerProcess.startWrapped(
-        List.of("ip", "netns", "exec", host),
+    return PeerProcess.startIn(
+        host,
         "interop/peer",
-        "browser",
-        "listen",
-        "--via",
-        relay,
-        "--stun",
-        RELAY_HOST + ":4001",
-        "--topic",
-        TOPIC);
+        "browser listen --via " + relay + " --stun " + RELAY_HOST + ":4001 --topic " + TOPIC);
   }
 
   private static void requireStunMetric(String relayHost) {
@@ -115,9 +104,7 @@ final class BrowserCase implements Runnable {
   }
 
   private static void awaitAbout(PeerProcess browser, String event, PeerProcess other) {
-    String id = other.peerId();
-    browser.await(
-        event + " " + id, is(event).and(found -> found.path("peerId").asText().equals(id)));
+    browser.await(event + " " + other.peerId(), is(event).and(PeerProcess.about(other)));
   }
 
   private static JsonNode execute(PeerProcess browser, String command, String response) {
@@ -133,8 +120,6 @@ final class BrowserCase implements Runnable {
 
   /** Sends a command, and returns its response or its error. */
   private static JsonNode outcome(PeerProcess browser, String command, String response) {
-    browser.command(command);
-    return browser.await(
-        response, is(response).or(event -> event.path("command").asText().equals(command)));
+    return browser.request(command, is(response).or(PeerProcess.has("command", command)));
   }
 }

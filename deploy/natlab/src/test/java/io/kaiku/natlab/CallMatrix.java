@@ -139,13 +139,8 @@ final class CallMatrix implements Callable<Integer> {
         PeerProcess.start(
             "seed",
             Lab.javaCommand(Lab.site(number, "public"), SEED_OPTIONS, io.kaiku.app.Main.class),
-            "relay",
-            "--json",
-            "--unlimited",
-            "--topic",
-            CallProcess.TOPIC,
-            "--signature-policy",
-            "nosign");
+            ("relay --json --unlimited --signature-policy nosign --topic " + CallProcess.TOPIC)
+                .split(" "));
     String address = Lab.tcp(number, seed);
     return quic ? address.replace("/tcp/4001", "/udp/4001/quic-v1") : address;
   }
@@ -176,8 +171,7 @@ final class CallMatrix implements Callable<Integer> {
     String nat = HolePunchMatrix.KINDS.get(site.kind);
     return site.process.await(
         "the diagnosis '" + nat + "'",
-        event ->
-            event.path("nat").asText().equals(nat) && event.path("peerNat").asText().equals(nat));
+        PeerProcess.has("nat", nat).and(PeerProcess.has("peerNat", nat)));
   }
 
   /** Delivers each entry of one process to all processes, after a random delay. */
@@ -258,9 +252,7 @@ final class CallMatrix implements Callable<Integer> {
   }
 
   private static JsonNode resultOf(Site site, String command) {
-    return site.process
-        .await("a result", event -> event.path("command").asText().equals(command))
-        .path("result");
+    return site.process.await("a result", PeerProcess.has("command", command)).path("result");
   }
 
   private static String cell(JsonNode result) {

@@ -9,16 +9,12 @@ import io.kaiku.persona.Persona;
 import io.kaiku.streams.Peer;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.SubmissionPublisher;
 import java.util.function.Supplier;
-import org.apache.pekko.stream.javadsl.Sink;
-import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 
 /**
  * The process of one site in the {@link CallMatrix}. It runs a persona, and for comparison an
@@ -82,8 +78,9 @@ public final class CallProcess {
             .relays(seeds[0])
             .startBlocking();
 
-    Set<Object> reported = new HashSet<>();
-    Lab.every(500, () -> reportState(persona, plain, reported));
+    Lab.emitChanges(
+        "state",
+        () -> plain.reach().relays().isEmpty() ? List.of() : List.of(stateOf(persona, plain)));
     Lab.handleCommands(
         words -> {
           switch (words[0]) {
@@ -94,21 +91,13 @@ public final class CallProcess {
         });
   }
 
-  private static void reportState(Persona persona, Peer plain, Set<Object> reported) {
-    Map<String, ?> state =
-        Map.of(
-            "card", persona.card().text(),
-            "transport", persona.transport().id().toString(),
-            "nat", natOf(persona.transport()),
-            "peer", plain.id().toString(),
-            "peerNat", natOf(plain));
-    if (!plain.reach().relays().isEmpty() && reported.add(state)) {
-      Lab.emit("state", state);
-    }
-  }
-
-  private static String natOf(Peer peer) {
-    return peer.reach().ports().stream().map(port -> port.nat().toString()).findFirst().orElse("");
+  private static Map<String, ?> stateOf(Persona persona, Peer plain) {
+    return Map.of(
+        "card", persona.card().text(),
+        "transport", persona.transport().id().toString(),
+        "nat", HolePunchProcess.natOf(persona.transport()),
+        "peer", plain.id().toString(),
+        "peerNat", HolePunchProcess.natOf(plain));
   }
 
   /**
@@ -129,11 +118,7 @@ public final class CallProcess {
     long startNanos = System.nanoTime();
     try (Call call = persona.call(card, "echo").toCompletableFuture().join()) {
       Map<String, ?> result = result(call.isDirect(), startNanos);
-      Source.single(ByteString.fromString("?"))
-          .via(call.open(ECHO).toCompletableFuture().join().flow())
-          .runWith(Sink.head(), persona.system())
-          .toCompletableFuture()
-          .join();
+      HolePunchProcess.awaitEcho(call.open(ECHO).toCompletableFuture().join(), persona.transport());
       return result;
     }
   }

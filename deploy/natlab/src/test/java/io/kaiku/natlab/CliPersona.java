@@ -23,8 +23,9 @@ record CliPersona(Path directory, String name, int site) {
     return id;
   }
 
-  void addContact(CliPersona other) {
-    run(PLAIN, "add --book " + name + ".book " + other.name + ".card").awaitSuccess();
+  /** Starts to add the card of another persona to its address book. */
+  PeerProcess addContact(CliPersona other) {
+    return run(PLAIN, "add --book " + name + ".book " + other.name + ".card");
   }
 
   /** Starts {@code offer} or {@code call} with its key and its address book. */

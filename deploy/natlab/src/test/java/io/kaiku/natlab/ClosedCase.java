@@ -52,9 +52,9 @@ final class ClosedCase implements Runnable {
     String keeper = founder.issue("keeper --seed " + EU + "," + US);
     PeerProcess euNode =
         founder.with(keeper).kaiku(node("eu") + " --admin 0.0.0.0:9464 --nats 4222");
-    us.with(keeper).kaiku(node("us")).peerId();
-    euNode.peerId();
+    PeerProcess usNode = us.with(keeper).kaiku(node("us"));
     User billing = new User(us.host, "billing", founder.issue("billing"));
+    List.of(euNode, usNode).forEach(PeerProcess::peerId);
     Lab.step(
         "five commands have closed two sites with a replicated topic",
         () -> {
@@ -149,13 +149,8 @@ final class ClosedCase implements Runnable {
   }
 
   private static PeerProcess goLibp2p(User user, String node, String action) {
-    return PeerProcess.startWrapped(
-        List.of("ip", "netns", "exec", user.host),
-        "interop/peer",
-        "go",
-        "dial",
-        "/ip4/45.1.0.2/tcp/4001/p2p/" + node,
-        action);
+    return PeerProcess.startIn(
+        user.host, "interop/peer", "go dial /ip4/45.1.0.2/tcp/4001/p2p/" + node + " " + action);
   }
 
   private static void refused(PeerProcess command, String cause) {

@@ -38,7 +38,7 @@ final class DeliveryCluster extends LabCluster<Host> {
     for (Host host : layout.relays()) {
       // The default limit of 128 KiB for a circuit is meant for hole punching, not for events.
       relays.computeIfAbsent(
-          host, unused -> Lab.kaiku(host.namespace(), "relay", "--json", "--unlimited"));
+          host, unused -> Lab.kaiku(host.namespace(), "relay --json --unlimited"));
     }
     layout.services().stream().filter(host -> !isRunning(host)).forEach(this::start);
     awaitNone("the services are ready and connected", this::unconnected);

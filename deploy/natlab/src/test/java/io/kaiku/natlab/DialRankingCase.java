@@ -39,7 +39,7 @@ public final class DialRankingCase implements Runnable {
     String host = Lab.site(1, "port-restricted");
     Lab.sh("\"$LAB\" neighbour 1");
     List<PeerProcess> sites =
-        List.of(Lab.relay(2), Lab.relay(3), Lab.kaiku("neighbour1", "relay", "--json"));
+        List.of(Lab.relay(2), Lab.relay(3), Lab.kaiku("neighbour1", "relay --json"));
     Lab.sh(
         """
         ip netns exec router3 nft 'add chain lab udp_ { type filter hook forward priority 0; meta l4proto udp drop; }'
@@ -67,8 +67,8 @@ public final class DialRankingCase implements Runnable {
   }
 
   private static JsonNode compare(PeerProcess dialer, String name, PeerProcess site, String hosts) {
-    dialer.command(name + " " + site.peerId() + " " + hosts);
-    JsonNode result = dialer.await(name, PeerProcess.is(name));
+    JsonNode result =
+        dialer.request(name + " " + site.peerId() + " " + hosts, PeerProcess.is(name));
     System.out.printf(
         Locale.ROOT,
         "%-12s connect and identify %3.0f -> %3.0f ms, wasted dials %.2f -> %.2f, last connected to"

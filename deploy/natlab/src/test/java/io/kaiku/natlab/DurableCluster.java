@@ -128,11 +128,13 @@ final class DurableCluster extends LabCluster<DurableNode> {
 
   /** Starts all nodes for the first time. */
   void install() {
-    start(keepers);
+    // The clients' JVMs start meanwhile, but use the topic only once the group exists.
+    launchAll(nodes());
+    putToWork(keepers);
     if (layout.startsAsGroup()) {
       reachPlan(membersCommand());
     }
-    start(DurableNode.CLIENTS);
+    putToWork(DurableNode.CLIENTS);
   }
 
   /** Returns the command that makes the {@link #keepers} the members of a group. */
@@ -174,6 +176,11 @@ final class DurableCluster extends LabCluster<DurableNode> {
    * @param wrapper a command that runs the JVM, such as {@code env} with variables
    */
   void start(List<DurableNode> nodes, String... wrapper) {
+    launchAll(nodes, wrapper);
+    putToWork(nodes);
+  }
+
+  private void launchAll(List<DurableNode> nodes, String... wrapper) {
     for (DurableNode node : nodes) {
       String namespace = hostsOf(List.of(node)).getFirst().namespace();
       List<String> java = new ArrayList<>(List.of(wrapper));
@@ -184,8 +191,11 @@ final class DurableCluster extends LabCluster<DurableNode> {
           new BusSetup(
               node.dataCentre(), "0.0.0.0:4001", List.of(), dataOf(node), settingsOf(node));
       launch(node, java, new Service.Setup(Service.Recording.RING, eventBytes, List.of(bus)));
-      node.commands().forEach(on(node)::send);
     }
+  }
+
+  private void putToWork(List<DurableNode> nodes) {
+    nodes.forEach(node -> node.commands().forEach(on(node)::send));
     awaitStarted(nodes);
     setRate(rate);
   }

@@ -111,18 +111,17 @@ enum DurableFault {
       return;
     }
     switch (this) {
-      case STORE_WIPED -> wipe(trial, List.of(cluster.storeOf(KEEPER_EU)));
-      case STORE_RESTORED -> restore(trial, List.of(cluster.storeOf(KEEPER_EU)));
-      case VOLUME_WIPED -> wipe(trial, cluster.volumeOf(KEEPER_EU));
-      case VOLUME_RESTORED -> restore(trial, cluster.volumeOf(KEEPER_EU));
-      case FILES_TRUNCATED -> {
+      case STORE_WIPED, VOLUME_WIPED, FILES_TRUNCATED, LOG_TRUNCATED, LOG_BITS_FLIPPED -> {
         trial.publishUntil(0.2);
         cluster.kill(VICTIM);
-        StoreDamage.truncate(cluster.storeOf(KEEPER_EU));
+        damage(cluster);
         cluster.start(VICTIM);
+        if (this == LOG_TRUNCATED || this == LOG_BITS_FLIPPED) {
+          trial.awaitLogged(VICTIM, "copy of the group's log has been moved");
+        }
       }
+      case STORE_RESTORED, VOLUME_RESTORED -> restore(trial);
       case BITS_FLIPPED -> flipBits(trial);
-      case LOG_TRUNCATED, LOG_BITS_FLIPPED -> damageLog(trial);
       case KEEPER_KILLED -> {
         cluster.kill(VICTIM);
         holdWithoutKeeper(trial, SILENT);
@@ -186,20 +185,18 @@ enum DurableFault {
           cluster.diskOf(KEEPER_EU).thaw();
         }
       }
-      case KEEPER_CUT_OFF -> {
+      case KEEPER_CUT_OFF, ONE_WAY_PARTITION -> {
+        List<Host> victim = cluster.hostsOf(VICTIM);
+        List<Host> others = hostsBut(trial, VICTIM);
         try (var filter =
-            PacketFilter.partition(cluster.hostsOf(VICTIM), hostsBut(trial, VICTIM))) {
+            this == KEEPER_CUT_OFF
+                ? PacketFilter.partition(victim, others)
+                : PacketFilter.oneWay(victim, others)) {
           holdWithoutKeeper(trial, SILENT);
           Lab.require(filter.matchedShare() > 0, "the cut dropped no packet");
         }
       }
       case PARTITION -> partition(trial);
-      case ONE_WAY_PARTITION -> {
-        try (var filter = PacketFilter.oneWay(cluster.hostsOf(VICTIM), hostsBut(trial, VICTIM))) {
-          holdWithoutKeeper(trial, SILENT);
-          Lab.require(filter.matchedShare() > 0, "the cut dropped no packet");
-        }
-      }
       case CLOCK_JUMPS -> shiftClocks(trial);
       case SMALL_LIMITS -> limitResources(trial);
       case ROLLING_RESTART -> {
@@ -270,36 +267,39 @@ enum DurableFault {
     return Stream.of(KEEPER_EU, KEEPER_US).filter(cluster.keepers::contains);
   }
 
-  private static void wipe(DurableTrial trial, List<Path> directories) throws IOException {
-    trial.publishUntil(0.2);
-    trial.cluster.kill(VICTIM);
-    StoreDamage.wipe(directories);
-    trial.cluster.start(VICTIM);
+  /** Alters the files of keeper-eu. A restore needs an earlier {@link #backUp}. */
+  void damage(DurableCluster cluster) throws IOException {
+    switch (this) {
+      case STORE_WIPED, VOLUME_WIPED -> StoreDamage.wipe(directoriesAt(cluster));
+      case STORE_RESTORED, VOLUME_RESTORED -> StoreDamage.rollBack(directoriesAt(cluster));
+      case FILES_TRUNCATED -> StoreDamage.truncate(cluster.storeOf(KEEPER_EU));
+      case BITS_FLIPPED -> StoreDamage.flipBits(cluster.storeOf(KEEPER_EU));
+      case LOG_TRUNCATED -> StoreDamage.truncateGroupLog(cluster.groupLogOf(KEEPER_EU));
+      case LOG_BITS_FLIPPED -> StoreDamage.flipBitsInGroupLog(cluster.groupLogOf(KEEPER_EU));
+      default -> throw new IllegalStateException(this + " damages no file");
+    }
   }
 
-  private static void restore(DurableTrial trial, List<Path> directories) throws IOException {
+  void backUp(DurableCluster cluster) {
+    StoreDamage.backUp(cluster, KEEPER_EU, directoriesAt(cluster));
+  }
+
+  private List<Path> directoriesAt(DurableCluster cluster) {
+    return this == VOLUME_WIPED || this == VOLUME_RESTORED
+        ? cluster.volumeOf(KEEPER_EU)
+        : List.of(cluster.storeOf(KEEPER_EU));
+  }
+
+  private void restore(DurableTrial trial) throws IOException {
     DurableCluster cluster = trial.cluster;
-    StoreDamage.backUp(cluster, KEEPER_EU, directories);
+    backUp(cluster);
     trial.publishUntil(0.2);
     trial.awaitCommitted();
     cluster.kill(VICTIM);
-    StoreDamage.rollBack(directories);
+    damage(cluster);
     // A vote of the restored keeper in the election that follows its end would be a double fault.
     trial.awaitCommitted();
     cluster.start(VICTIM);
-  }
-
-  private void damageLog(DurableTrial trial) throws IOException {
-    DurableCluster cluster = trial.cluster;
-    trial.publishUntil(0.2);
-    cluster.kill(VICTIM);
-    if (this == LOG_TRUNCATED) {
-      StoreDamage.truncateGroupLog(cluster.groupLogOf(KEEPER_EU));
-    } else {
-      StoreDamage.flipBitsInGroupLog(cluster.groupLogOf(KEEPER_EU));
-    }
-    cluster.start(VICTIM);
-    trial.awaitLogged(VICTIM, "copy of the group's log has been moved");
   }
 
   /** The scrubber takes a day for a pass, so a replay must find the damage. */

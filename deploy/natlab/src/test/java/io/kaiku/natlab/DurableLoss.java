@@ -6,7 +6,6 @@ import static io.kaiku.natlab.DurableNode.KEEPER_EU;
 import static io.kaiku.natlab.DurableNode.KEEPER_US;
 
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.List;
 
 /**
@@ -21,10 +20,10 @@ final class DurableLoss {
   /** Applies a fault of the store to a lone keeper. The clients keep running. */
   static void damageOnlyCopy(DurableTrial trial, DurableFault fault) throws IOException {
     DurableCluster cluster = trial.cluster;
-    List<Path> volume = cluster.volumeOf(KEEPER_EU);
+
     trial.allowOutage();
     if (fault == DurableFault.STORE_RESTORED) {
-      StoreDamage.backUp(cluster, KEEPER_EU, volume);
+      fault.backUp(cluster);
     }
     trial.publishUntil(0.2);
     trial.awaitCommitted();
@@ -33,13 +32,7 @@ final class DurableLoss {
     trial.check(cluster.history.judgeSubscription());
     cluster.kill(cluster.keepers);
     cluster.forgetHistory();
-    switch (fault) {
-      case STORE_WIPED -> StoreDamage.wipe(volume);
-      case STORE_RESTORED -> StoreDamage.rollBack(volume);
-      case FILES_TRUNCATED -> StoreDamage.truncate(volume.getFirst());
-      case BITS_FLIPPED -> StoreDamage.flipBits(volume.getFirst());
-      default -> throw new IllegalArgumentException(fault + " does not damage a store");
-    }
+    fault.damage(cluster);
     cluster.start(cluster.keepers);
     trial.resume();
     if (fault == DurableFault.BITS_FLIPPED) {

@@ -36,7 +36,7 @@ final class EventBusCases {
     private void run(LabCluster<String> cluster) {
       PeerProcess seed = Lab.relay(1);
       PeerProcess spare =
-          Lab.kaiku(Lab.site(2, "public"), "relay", "--json", "--seed", Lab.tcp(1, seed));
+          Lab.kaiku(Lab.site(2, "public"), "relay --json --seed " + Lab.tcp(1, seed));
       start(cluster, "eu", Lab.site(3, "port-restricted"), "", "45.1.0.2:4001");
       start(cluster, "us", Lab.site(4, "double"), "", "45.1.0.2:4001");
       start(cluster, "ap", Lab.site(5, "random"), "", "45.1.0.2:4001");
@@ -49,7 +49,7 @@ final class EventBusCases {
           () -> cluster.awaitField(List.of("eu"), "relayed", 1));
       seed.kill();
       Lab.step("the seed is killed, events flow", () -> awaitEventFlow(cluster, all));
-      Lab.kaiku("host1", "relay", "--json", "--seed", Lab.tcp(2, spare));
+      Lab.kaiku("host1", "relay --json --seed " + Lab.tcp(2, spare));
       Lab.step("a new relay is found", () -> cluster.awaitField(all, "relays", 2));
       awaitEventFlow(cluster, all);
       Lab.sh("ip -n host2 link set eth0 down");

@@ -20,6 +20,12 @@ import picocli.CommandLine.Option;
     description = "Tests hole punching between all pairs of NATs, over TCP and QUIC.")
 final class HolePunchMatrix implements Callable<Integer> {
   private static final List<String> TRANSPORTS = List.of("tcp", "quic");
+
+  /**
+   * The JVMs that start at a time. Each also waits for its relay, but all at once would time out.
+   */
+  private static final int STARTING = 3;
+
   private static final String CONE = "port-restricted cone NAT";
 
   /** Maps each NAT type of the lab to the classification that a peer behind it must report. */
@@ -78,14 +84,14 @@ final class HolePunchMatrix implements Callable<Integer> {
   }
 
   private final List<String> failures = new ArrayList<>();
-  private int sites = 3;
+  private final List<PeerProcess> started = new ArrayList<>();
 
   @Override
   public Integer call() {
     // The default relay limits are too low for this many long-lived circuits per peer.
     List<PeerProcess> servers =
         IntStream.rangeClosed(1, 3)
-            .mapToObj(site -> Lab.kaiku(Lab.site(site, "public"), "relay", "--json", "--unlimited"))
+            .mapToObj(site -> Lab.kaiku(Lab.site(site, "public"), "relay --json --unlimited"))
             .toList();
     List<String> seeds =
         IntStream.range(0, 3).mapToObj(i -> Lab.tcp(i + 1, servers.get(i))).toList();
@@ -101,9 +107,11 @@ final class HolePunchMatrix implements Callable<Integer> {
   }
 
   private Site site(String kind, String... peers) {
-    PeerProcess process = Lab.java(Lab.site(++sites, kind), HolePunchProcess.class, peers);
-    process.await("a reservation", PeerProcess.is("reserved")); // start one JVM at a time
-    return new Site(kind, process);
+    if (started.size() >= STARTING) {
+      started.get(started.size() - STARTING).await("a reservation", PeerProcess.is("reserved"));
+    }
+    started.add(Lab.java(Lab.site(4 + started.size(), kind), HolePunchProcess.class, peers));
+    return new Site(kind, started.getLast());
   }
 
   private void table(int transport, String relay, List<Site> dialers, List<Site> listeners) {
@@ -117,10 +125,8 @@ final class HolePunchMatrix implements Callable<Integer> {
       for (Site to : listeners) {
         String address = relay + "/p2p-circuit/p2p/" + to.id(transport);
         var unused = from.id(transport);
-        from.process.command(transport + " " + address);
         JsonNode result =
-            from.process.await(
-                "an echo from " + to.kind, event -> event.path("address").asText().equals(address));
+            from.process.request(transport + " " + address, PeerProcess.has("address", address));
         boolean direct = result.path("direct").asBoolean();
         boolean possible = canBePunched(from.kind, to.kind, transport);
         punchable += possible ? 1 : 0;

@@ -1,18 +1,12 @@
 package io.kaiku.natlab;
 
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.reach.Port;
 import io.kaiku.reach.dcutr.Upgrades;
-import io.kaiku.reach.nat.Nat;
 import io.kaiku.streams.Peer;
-import io.kaiku.streams.Reach;
+import io.kaiku.streams.PeerSubstream;
 import java.util.Arrays;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
-import java.util.stream.IntStream;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
@@ -32,11 +26,21 @@ public final class HolePunchProcess {
   /** Runs until its input ends. */
   public static void main(String[] arguments) {
     List<Peer> peers = Arrays.stream(arguments).map(HolePunchProcess::start).toList();
-    Set<Object> reported = new HashSet<>();
-    Lab.every(
-        500,
+    Lab.emitChanges(
+        "reserved",
         () ->
-            IntStream.range(0, peers.size()).forEach(i -> reportState(i, peers.get(i), reported)));
+            peers.stream()
+                .filter(peer -> !peer.reach().relays().isEmpty())
+                .<Map<String, ?>>map(
+                    peer ->
+                        Map.of(
+                            "index",
+                            peers.indexOf(peer),
+                            "id",
+                            peer.id().toString(),
+                            "nat",
+                            natOf(peer)))
+                .toList());
     Lab.handleCommands(words -> dial(peers.get(Integer.parseInt(words[0])), words[1]));
   }
 
@@ -55,26 +59,24 @@ public final class HolePunchProcess {
     return peer;
   }
 
-  private static void reportState(int index, Peer peer, Set<Object> reported) {
-    Reach reach = peer.reach();
-    Optional<Nat> nat = reach.ports().stream().map(Port::nat).findFirst();
-    Map<String, ?> state =
-        Map.of(
-            "index", index, "id", peer.id().toString(), "nat", nat.map(Nat::toString).orElse(""));
-    if (!reach.relays().isEmpty() && reported.add(state)) {
-      Lab.emit("reserved", state);
-    }
+  /** Returns the kind of NAT that a peer has found, or an empty string. */
+  static String natOf(Peer peer) {
+    return peer.reach().ports().stream().map(port -> port.nat().toString()).findFirst().orElse("");
+  }
+
+  /** Sends a byte, and waits for its echo. */
+  static void awaitEcho(PeerSubstream echo, Peer peer) {
+    Service.await(
+        Source.single(ByteString.fromString("?"))
+            .via(echo.flow())
+            .runWith(Sink.head(), peer.system()));
   }
 
   private static void dial(Peer peer, String address) {
     PeerId other = peer.connect(address).toCompletableFuture().join();
     boolean direct = peer.reach().direct(other).toCompletableFuture().join();
     var echo = peer.openLimited(other, ECHO).toCompletableFuture().join();
-    Source.single(ByteString.fromString("?"))
-        .via(echo.flow())
-        .runWith(Sink.head(), peer.system())
-        .toCompletableFuture()
-        .join();
+    awaitEcho(echo, peer);
     var attempts = peer.reach().punches().stream().filter(one -> one.peer().equals(other)).toList();
 
     Lab.emit(

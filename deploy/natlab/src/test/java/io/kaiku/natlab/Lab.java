@@ -15,9 +15,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -98,7 +100,7 @@ public final class Lab {
 
   /** Starts a relay at a new public site, listening on TCP and QUIC port 4001. */
   static PeerProcess relay(int site) {
-    return kaiku(site(site, "public"), "relay", "--json");
+    return kaiku(site(site, "public"), "relay --json");
   }
 
   /** Waits until a peer at a public site is ready, and returns its address on TCP port 4001. */
@@ -123,9 +125,9 @@ public final class Lab {
         .await(object, output -> output.has("nftables"));
   }
 
-  /** Starts the {@code kaiku} command in a namespace. */
-  static PeerProcess kaiku(String namespace, String... arguments) {
-    return java(namespace, io.kaiku.app.Main.class, arguments);
+  /** Starts the {@code kaiku} command in a namespace. Spaces separate the arguments. */
+  static PeerProcess kaiku(String namespace, String line) {
+    return java(namespace, io.kaiku.app.Main.class, line.split(" "));
   }
 
   /**
@@ -212,6 +214,14 @@ public final class Lab {
           state.put("number", number.getAndIncrement());
           emit("state", state);
         });
+  }
+
+  /** Prints each different state once. For use in a child process. */
+  static void emitChanges(String event, Supplier<List<Map<String, ?>>> states) {
+    Set<Map<String, ?>> reported = new HashSet<>();
+    every(
+        200,
+        () -> states.get().stream().filter(reported::add).forEach(state -> emit(event, state)));
   }
 
   /** Runs a task periodically. For use in a child process. */

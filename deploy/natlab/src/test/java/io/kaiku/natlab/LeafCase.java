@@ -33,6 +33,14 @@ import picocli.CommandLine.Option;
 final class LeafCase implements Callable<Integer> {
   private static final String HOST = "host1";
   private static final String SERVER = "/ip4/45.0.0.1/tcp/4001";
+  private static final String NODE =
+      "node --json --uplink-service --listen "
+          + SERVER
+          + " --keep "
+          + LeafDevice.COMMANDS
+          + ","
+          + LeafDevice.NOTES
+          + ".postbox";
   private static final long PATIENT_MS = 50_000;
 
   /** The timeout while syncs are cut off, each of which lasts until it. */
@@ -113,15 +121,7 @@ final class LeafCase implements Callable<Integer> {
     try (PeerProcess server =
         inCore(
             io.kaiku.app.Main.class,
-            "node",
-            "--json",
-            "--listen",
-            SERVER,
-            "--uplink-service",
-            "--keep",
-            LeafDevice.COMMANDS + "," + LeafDevice.NOTES + ".postbox",
-            "--data-dir",
-            directory.resolve("server").toString())) {
+            (NODE + " --data-dir " + directory.resolve("server")).split(" "))) {
       new Output(server).next("ready");
       List<String> command =
           new ArrayList<>(List.of("ip", "netns", "exec", HOST, Jvm.executable()));

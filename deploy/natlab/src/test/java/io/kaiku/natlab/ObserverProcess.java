@@ -5,9 +5,8 @@ import io.kaiku.streams.RemotePeer;
 import io.kaiku.streams.topic.Buffer;
 import io.kaiku.streams.topic.TopicMessage;
 import io.kaiku.streams.topic.TopicRules;
-import java.util.HashSet;
 import java.util.Map;
-import java.util.Set;
+import java.util.stream.Stream;
 
 /** A seed that reports all it sees of a topic: each message, and each peer with its address. */
 public final class ObserverProcess {
@@ -22,25 +21,16 @@ public final class ObserverProcess {
             .collectType(TopicMessage.class)
             .runForeach(
                 message -> Lab.emit("message", Map.of("hex", message.data().hex())), peer.system());
-    Set<Map<String, String>> seen = new HashSet<>();
-    Lab.every(
-        200,
-        () -> {
-          for (RemotePeer remote : peer.peers().toCompletableFuture().join()) {
-            for (RemotePeer.Link link : remote.connections()) {
-              var client =
-                  Map.of(
-                      "peer",
-                      remote.id().toString(),
-                      "ip",
-                      link.address().ip().orElseThrow().getHostAddress());
-              if (seen.add(client)) {
-                Lab.emit("client", client);
-              }
-            }
-          }
-        });
+    Lab.emitChanges(
+        "client",
+        () -> Service.await(peer.peers()).stream().flatMap(ObserverProcess::addressesOf).toList());
     Lab.emit("ready", Map.of("peerId", peer.id().toString()));
     Lab.handleCommands(words -> {});
+  }
+
+  private static Stream<Map<String, ?>> addressesOf(RemotePeer remote) {
+    return remote.connections().stream()
+        .map(link -> link.address().ip().orElseThrow().getHostAddress())
+        .map(ip -> Map.of("peer", remote.id().toString(), "ip", ip));
   }
 }

@@ -20,9 +20,7 @@ final class OwnersCase extends FaultCase {
             ? cluster -> new OwnersTrial(cluster).fill()
             : cluster -> new OwnersTrial(cluster).injectFaults();
     runAll(
-        files ->
-            new ReplicatedCluster(
-                new SiteNetwork(SiteLayout.CLOSED, List.of("eu", "us"), 1), 1, scale, files),
+        files -> new ReplicatedCluster(List.of("eu", "us"), 1, scale, files),
         List.of(Step.withHeading(scale ? "scale" : "faults", action)));
     return summarise();
   }

@@ -6,7 +6,6 @@ import io.kaiku.kernel.addr.Multiaddr;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
 import io.kaiku.kernel.id.PeerId;
-import io.kaiku.lab.bench.process.FileTrees;
 import io.kaiku.lab.faults.Pause;
 import java.io.File;
 import java.io.IOException;
@@ -18,6 +17,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -33,6 +33,9 @@ import picocli.CommandLine.Command;
         "Shows a file transfer between two personas that change networks, and what an observer saw"
             + " of it.")
 final class PersonaDemo implements Callable<Integer> {
+  /** The lab has a /run of its own. */
+  private static final Path DIRECTORY = Path.of("/run");
+
   private static final String TOPIC = "calls";
   private static final String SERVICE = "photos";
   private static final int CHUNKS = 100;
@@ -50,20 +53,9 @@ final class PersonaDemo implements Callable<Integer> {
 
   private record Person(CliPersona cli, String id) {}
 
-  private Path directory = Path.of("");
-
   @Override
   public Integer call() throws IOException, MalformedException {
-    directory = Files.createTempDirectory("kaiku-personas");
-    try {
-      run();
-    } finally {
-      FileTrees.delete(directory);
-    }
-    return 0;
-  }
 
-  private void run() throws IOException, MalformedException {
     List<PeerProcess> observers =
         IntStream.rangeClosed(1, 3)
             .mapToObj(site -> Lab.java(Lab.site(site, "public"), ObserverProcess.class, TOPIC))
@@ -73,16 +65,17 @@ final class PersonaDemo implements Callable<Integer> {
             .mapToObj(site -> "--seed " + Lab.tcp(site, observers.get(site - 1)))
             .collect(Collectors.joining(" "));
     String network = " --channel " + TOPIC + " " + seeds;
+    var creation = CompletableFuture.supplyAsync(() -> create("Robert", 5, "restricted"));
     Person alice = create("Alice", 4, "port-restricted");
-    Person bob = create("Robert", 5, "restricted");
-    alice.cli.addContact(bob.cli);
-    bob.cli.addContact(alice.cli);
+    Person bob = creation.join();
+    List.of(alice.cli.addContact(bob.cli), bob.cli.addContact(alice.cli))
+        .forEach(PeerProcess::awaitSuccess);
     System.out.println(
         "They know each other's cards and the topic '" + TOPIC + "', whose seeds are no relays.\n");
 
     byte[] file = new byte[CHUNKS * CHUNK_BYTES];
     new SplittableRandom(1).nextBytes(file);
-    Files.write(directory.resolve("sent"), file);
+    Files.write(DIRECTORY.resolve("sent"), file);
     PeerProcess callee = bob.cli.start(RECEIVE, "offer " + SERVICE + network);
     var unused = callee.awaitLog("waiting for a call");
     PeerProcess caller = alice.cli.start(SEND, "call Robert " + SERVICE + network);
@@ -98,16 +91,17 @@ final class PersonaDemo implements Callable<Integer> {
     }
     Lab.step("the transfer ends", () -> List.of(caller, callee).forEach(PeerProcess::awaitSuccess));
     Lab.require(
-        Arrays.equals(file, Files.readAllBytes(directory.resolve("received"))),
+        Arrays.equals(file, Files.readAllBytes(DIRECTORY.resolve("received"))),
         "the received file differs");
     System.out.println(
         "The " + file.length + " bytes that Robert has received are those that Alice has sent.\n");
     report(observers, List.of(alice, bob));
+    return 0;
   }
 
   private Person create(String name, int site, String nat) {
     var unused = Lab.site(site, nat);
-    var cli = new CliPersona(directory, name, site);
+    var cli = new CliPersona(DIRECTORY, name, site);
     String id = cli.create("--channel " + TOPIC);
     System.out.println(name + " is " + id + ", behind a " + nat + " NAT.");
     return new Person(cli, id);
@@ -115,7 +109,7 @@ final class PersonaDemo implements Callable<Integer> {
 
   /** Waits for more data than can have been on its way. */
   private void awaitProgress(PeerProcess caller) {
-    File received = directory.resolve("received").toFile();
+    File received = DIRECTORY.resolve("received").toFile();
     long wanted = received.length() + 5 * CHUNK_BYTES;
     Lab.require(wanted < CHUNKS * CHUNK_BYTES, "the transfer has ended too early");
     for (int tenths = 0; received.length() < wanted; tenths++) {

@@ -8,15 +8,11 @@ import io.kaiku.streams.Peer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import picocli.CommandLine.Command;
 
 /** Cases in which a peer may send packets only to its SOCKS5 proxy. */
 final class ProxyCases {
   private static final String GO_BY_IP = "/ip4/45.3.0.2/tcp/4001/p2p/";
-
-  /** Numbers the commands, so that each response has a name of its own. */
-  private static int commands;
 
   private ProxyCases() {}
 
@@ -61,7 +57,7 @@ final class ProxyCases {
       Lab.step(
           "kaiku doctor sends nothing past the proxy",
           () -> {
-            Lab.kaiku(host, "doctor", "--json", "--proxy", URL, goByName).awaitSuccess();
+            Lab.kaiku(host, "doctor --json --proxy " + URL + " " + goByName).awaitSuccess();
             filter.requireNoLeak();
           });
       Lab.step(
@@ -90,7 +86,7 @@ final class ProxyCases {
           "without the proxy, the same rules count DNS queries and other packets",
           () -> {
             PeerProcess direct = Lab.java(host, ProxyProcess.class);
-            direct.command("by-ip " + GO_BY_IP + go);
+            direct.command(GO_BY_IP + go);
             Lab.require(visit(direct, goByName).has("error"), "the filter let a dial through");
             Lab.require(
                 filter.dnsQueries() > 0 && filter.otherPackets() > 0, "nothing was counted");
@@ -104,8 +100,8 @@ final class ProxyCases {
       var callee = new CliPersona(directory, "Bob", 1);
       var caller = new CliPersona(directory, "Alice", 5);
       List.of(callee, caller).forEach(persona -> persona.create(door));
-      callee.addContact(caller);
-      caller.addContact(callee);
+      List.of(callee.addContact(caller), caller.addContact(callee))
+          .forEach(PeerProcess::awaitSuccess);
       PeerProcess offer =
           callee.start(
               "echo hello | KAIKU_PROXY=" + URL + " \"$@\"", "offer greeting --relayed " + door);
@@ -175,21 +171,15 @@ final class ProxyCases {
               "oif lo tcp dport { 4001, 9050 }",
               "oif lo tcp sport { 4001, 9050 }");
       String onion =
-          PeerProcess.start("tor-network", List.of(labFile("tor-network"), serviceHost))
+          PeerProcess.startWrapped(List.of(), "natlab/tor-network", serviceHost)
               .await("the onion address", PeerProcess.is("onion"))
               .path("address")
               .asText();
       PeerProcess service =
           Lab.kaiku(
               serviceHost,
-              "node",
-              "--json",
-              "--proxy",
-              "socks5://127.0.0.1:9050",
-              "--listen",
-              "127.0.0.1:4001",
-              "--announce",
-              onion);
+              "node --json --proxy socks5://127.0.0.1:9050 --listen 127.0.0.1:4001 --announce "
+                  + onion);
       PeerProcess peer = Lab.java(clientHost, ProxyProcess.class, "socks5://45.0.0.1:9050");
       String go = startGo().peerId();
 
@@ -234,20 +224,13 @@ final class ProxyCases {
   }
 
   private static PeerProcess startGo() {
-    List<String> go =
-        List.of("ip", "netns", "exec", Lab.site(3, "public"), labFile("../interop/peer"));
-    return PeerProcess.start("go", go, "go", "listen", "--listen", "/ip4/45.3.0.2/tcp/4001");
-  }
-
-  private static String labFile(String name) {
-    return Path.of(Objects.requireNonNull(System.getenv("LAB"))).resolveSibling(name).toString();
+    return PeerProcess.startIn(
+        Lab.site(3, "public"), "interop/peer", "go listen --listen /ip4/45.3.0.2/tcp/4001");
   }
 
   /** Has a {@link ProxyProcess} visit an address or a PeerId, and returns the result. */
   private static JsonNode visit(PeerProcess peer, String target) {
-    String name = "visit-" + ++commands;
-    peer.command(name + " " + target);
-    return peer.await("a visit to " + target, PeerProcess.is(name));
+    return peer.request(target, PeerProcess.is(target));
   }
 
   private static JsonNode requirePong(JsonNode result) {

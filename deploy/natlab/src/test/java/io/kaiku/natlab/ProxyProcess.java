@@ -13,8 +13,8 @@ public final class ProxyProcess {
   private ProxyProcess() {}
 
   /**
-   * Runs the peer. Each input line has the name of the event with which to respond, and an address
-   * or a PeerId to connect to, identify and ping.
+   * Runs the peer. Each input line is an address or a PeerId to connect to, identify and ping. It
+   * is also the name of the event with the result.
    */
   public static void main(String[] arguments) {
     PeerBuilder builder =
@@ -30,7 +30,7 @@ public final class ProxyProcess {
     Lab.handleCommands(
         words -> {
           var unused =
-              visit(peer, words[1])
+              visit(peer, words[0])
                   .exceptionally(failure -> Map.of("error", String.valueOf(failure.getMessage())))
                   .thenAccept(result -> Lab.emit(words[0], result));
         });

@@ -51,8 +51,6 @@ final class ReplicatedCase extends FaultCase {
       description = "How often each speed is measured after a warm-up (default: ${DEFAULT-VALUE}).")
   private int rounds = 3;
 
-  private int nextSiteNumber = 1;
-
   @Override
   public Integer call() throws IOException {
     requireOption(events >= 10_000 && events <= 2_000_000, "--events must be 10000 to 2000000");
@@ -71,10 +69,7 @@ final class ReplicatedCase extends FaultCase {
 
   private Layout<ReplicatedCluster> layoutOf(Part part) {
     List<String> sites = part == Part.DESTROYED ? List.of("eu", "us", "ap") : List.of("eu", "us");
-    return files -> {
-      var network = new SiteNetwork(SiteLayout.CLOSED, sites, nextSiteNumber);
-      nextSiteNumber += sites.size();
-      return new ReplicatedCluster(network, part == Part.CUT ? 3 : 1, part == Part.SPEED, files);
-    };
+    return files ->
+        new ReplicatedCluster(sites, part == Part.CUT ? 3 : 1, part == Part.SPEED, files);
   }
 }

@@ -11,28 +11,26 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The processes of {@link ReplicatedCase} and {@link OwnersCase}. Each site has one border node, a
  * process for each keeper, and one for its services, which is named like the site. The second node
  * of a site is left to a {@link SourceProcess}.
  */
-final class ReplicatedCluster extends LabCluster<String> {
-  final SiteNetwork network;
+final class ReplicatedCluster extends FirewalledCluster {
 
-  private final SiteNodes nodes;
   private final int keepersPerSite;
-  private final List<String> options;
 
   /** Creates the certificates. The JVMs have their default options only if they are timed. */
-  ReplicatedCluster(SiteNetwork network, int keepersPerSite, boolean isTimed, Path directory)
+  ReplicatedCluster(List<String> sites, int keepersPerSite, boolean isTimed, Path directory)
       throws IOException, MalformedException {
-    super(directory, Duration.ofMinutes(5));
-    this.network = network;
+    super(
+        new SiteNetwork(SiteLayout.CLOSED, sites),
+        SiteCluster.Nodes.BORDERS,
+        isTimed ? List.of() : Lab.SMALL_JVM,
+        directory,
+        Duration.ofMinutes(5));
     this.keepersPerSite = keepersPerSite;
-    this.options = isTimed ? List.of() : Lab.SMALL_JVM;
-    this.nodes = new SiteNodes(network, SiteCluster.Nodes.BORDERS, options, directory);
   }
 
   /** Starts all processes, founds the groups, and creates the topic in all sites. */
@@ -45,23 +43,21 @@ final class ReplicatedCluster extends LabCluster<String> {
   }
 
   private void startProcesses() {
-    network.sites.forEach(site -> nodes.start(borderOf(site)));
+    network.sites.forEach(site -> startNode(borderOf(site)));
     List<String> all = new ArrayList<>(network.sites);
     for (String site : network.sites) {
 
       keepersIn(site).forEach(this::startKeeper);
       all.addAll(keepersIn(site));
       List<BusSetup> buses =
-          IntStream.range(0, SitePart.SERVICES)
-              .mapToObj(i -> busOf(site, i, null, nodes.trustOf("service")))
-              .toList();
+          IntStream.range(0, SitePart.SERVICES).mapToObj(i -> serviceOf(site, i)).toList();
       start(
           site,
           network.servicesIn(site).namespace(),
           options,
           new Service.Setup(Service.Recording.BUFFERED, 0, buses));
     }
-    nodes.awaitStarted();
+    awaitNodes();
     awaitStarted(all);
   }
 
@@ -99,26 +95,23 @@ final class ReplicatedCluster extends LabCluster<String> {
   void startKeeper(String keeper) {
     String site = keeper.substring(0, keeper.indexOf('-'));
     String settings =
-        nodes.trustOf("keeper")
-            + "kaiku.durable.catalogue { enabled = on, await-group = "
-            + (keepersPerSite > 1)
-            + " }";
+        "kaiku.durable.catalogue { enabled = on, await-group = " + (keepersPerSite > 1) + " }";
     int portOffset = SitePart.SERVICES + keepersIn(site).indexOf(keeper);
-    BusSetup bus = busOf(site, portOffset, directory.resolve(keeper), settings);
+    BusSetup bus = busOf(site, portOffset, List.of(borderOf(site)), keeper, "keeper", settings);
     start(keeper, network.servicesIn(site).namespace(), options, Service.Setup.of(List.of(bus)));
   }
 
   /** Starts the border nodes, and waits for them. */
   void startBorders() {
-    network.sites.forEach(site -> nodes.start(borderOf(site)));
-    nodes.awaitStarted();
+    network.sites.forEach(site -> startNode(borderOf(site)));
+    awaitNodes();
   }
 
   /** Starts a process with one bus in the site with which its name begins, and waits for it. */
   void startService(String name, List<String> jvmOptions) {
     String site = name.substring(0, name.indexOf('-'));
     int portOffset = SitePart.SERVICES + keepersPerSite + processes().size();
-    BusSetup bus = busOf(site, portOffset, null, nodes.trustOf("service"));
+    BusSetup bus = serviceOf(site, portOffset);
     start(name, network.servicesIn(site).namespace(), jvmOptions, Service.Setup.of(List.of(bus)));
     awaitStarted(List.of(name));
   }
@@ -162,23 +155,16 @@ final class ReplicatedCluster extends LabCluster<String> {
 
   /** Kills all processes of a site for good. */
   void destroy(String site) {
-    nodes.processOf(borderOf(site)).kill();
+    processOf(borderOf(site)).kill();
     kill(keepersIn(site));
     kill(List.of(site));
   }
 
-  @Override
-  public void close() {
-    super.close();
-    nodes.close();
+  private BusSetup serviceOf(String site, int portOffset) {
+    return busOf(site, portOffset, List.of(borderOf(site)), null, "service", "");
   }
 
   private Host borderOf(String site) {
     return network.nodesIn(site).getFirst();
-  }
-
-  private BusSetup busOf(String site, int portOffset, @Nullable Path data, String settings) {
-    String listen = "/ip4/0.0.0.0/tcp/" + (SiteNetwork.PORT + portOffset);
-    return new BusSetup(site, listen, List.of(SiteNodes.seedAt(borderOf(site))), data, settings);
   }
 }

@@ -44,14 +44,13 @@ public final class RoamingCase implements Runnable {
 
     PeerProcess opener = acceptorMoves ? fixed : mobile;
     opener.command("open " + (acceptorMoves ? mobile : fixed).peerId());
-    awaitEcho(opener, 0);
+    awaitEcho(opener);
     List<Long> pauses = new ArrayList<>();
     for (int change = 1; change <= changes; change++) {
       move(change);
-      pauses.add(awaitEcho(opener, change));
+      pauses.add(awaitEcho(opener));
     }
-    opener.command("finish");
-    JsonNode result = opener.await("the end of the transfer", PeerProcess.is("finished"));
+    JsonNode result = opener.request("finish", PeerProcess.is("finished"));
 
     Lab.require(
         result.required("sent").equals(result.required("echoed")), "the hashes differ: " + result);
@@ -88,13 +87,7 @@ public final class RoamingCase implements Runnable {
   }
 
   /** Waits for the echo of bytes that are sent from now on, and returns its longest pause in ms. */
-  private static long awaitEcho(PeerProcess opener, int change) {
-    opener.command("mark " + change);
-    return opener
-        .await(
-            "the echo after change " + change,
-            PeerProcess.is("echoed").and(event -> event.path("change").asInt() == change))
-        .path("pauseMs")
-        .asLong();
+  private static long awaitEcho(PeerProcess opener) {
+    return opener.request("mark", PeerProcess.is("echoed")).path("pauseMs").asLong();
   }
 }

@@ -32,7 +32,6 @@ public final class RoamingProcess {
   private long lastEchoNanos = System.nanoTime();
   private long longestPauseNanos;
   private long mark = Long.MAX_VALUE;
-  private int change;
 
   private RoamingProcess(Peer peer) {
     this.peer = peer;
@@ -55,7 +54,7 @@ public final class RoamingProcess {
         Lab.emit("connected", Map.of());
       }
       case "open" -> transfer(Multiaddr.of("/p2p/" + words[1]).peerId().orElseThrow());
-      case "mark" -> mark(Integer.parseInt(words[1]));
+      case "mark" -> mark();
       case "finish" -> finishing = true;
       default -> throw new IllegalArgumentException("unknown command " + words[0]);
     }
@@ -81,8 +80,7 @@ public final class RoamingProcess {
     return ByteString.fromArrayUnsafe(chunk);
   }
 
-  private synchronized void mark(int number) {
-    change = number;
+  private synchronized void mark() {
     mark = sent;
   }
 
@@ -93,7 +91,7 @@ public final class RoamingProcess {
     echoedHash.update(chunk.toArray());
     echoed += chunk.size();
     if (echoed > mark) {
-      Lab.emit("echoed", Map.of("change", change, "pauseMs", longestPauseNanos / 1_000_000));
+      Lab.emit("echoed", Map.of("pauseMs", longestPauseNanos / 1_000_000));
       mark = Long.MAX_VALUE;
       longestPauseNanos = 0;
     }

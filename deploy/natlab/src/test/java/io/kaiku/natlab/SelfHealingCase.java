@@ -2,6 +2,8 @@ package io.kaiku.natlab;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.interop.PeerProcess;
+import io.kaiku.lab.faults.Pause;
+import java.time.Duration;
 import java.util.List;
 import picocli.CommandLine.Command;
 
@@ -51,7 +53,7 @@ public final class SelfHealingCase implements Runnable {
           // The callee's new address may still be on its way.
           String failure = call(caller, "healing", callee.peerId());
           for (int attempt = 1; attempt < 10 && !failure.isEmpty(); attempt++) {
-            awaitReports(caller, 5);
+            Pause.of(Duration.ofSeconds(1));
             failure = call(caller, "healing", callee.peerId());
           }
           Lab.require(failure.isEmpty(), failure);
@@ -87,18 +89,10 @@ public final class SelfHealingCase implements Runnable {
 
   /** Returns the failure of a call, which is empty if it has succeeded. */
   private static String call(PeerProcess caller, String network, String callee) {
-    int earlier = caller.events(PeerProcess.is("called")).size();
-    caller.command(network + " " + callee);
     return caller
-        .awaitCount("the call", earlier + 1, PeerProcess.is("called"))
-        .getLast()
+        .request(network + " " + callee, PeerProcess.is("called"))
         .path("failure")
         .asText();
-  }
-
-  private static void awaitReports(PeerProcess process, int count) {
-    int earlier = process.events(PeerProcess.is("state")).size();
-    process.awaitCount("further reports", earlier + count, PeerProcess.is("state"));
   }
 
   private static void awaitOnlyRelay(PeerProcess client, PeerProcess relay) {

@@ -29,7 +29,7 @@ public final class SelfHealingProcess {
   private final Peer healing;
   private final Peer control;
   private final AtomicLong echoed = new AtomicLong();
-  private long reports;
+
   private long reportsWithoutRelay;
 
   private SelfHealingProcess(String kind, String seedHost) {
@@ -52,7 +52,7 @@ public final class SelfHealingProcess {
             process.healing.id().toString(),
             "controlId",
             process.control.id().toString()));
-    Lab.every(200, process::report);
+    Lab.emitStates(process::state);
     Lab.handleCommands(process::call);
   }
 
@@ -65,7 +65,7 @@ public final class SelfHealingProcess {
         .relay(isRelay);
   }
 
-  private void report() {
+  private Map<String, ?> state() {
     List<String> relays = relaysOf(healing);
     reportsWithoutRelay += relays.isEmpty() ? 1 : 0;
     String standby =
@@ -75,15 +75,12 @@ public final class SelfHealingProcess {
             .map(Object::toString)
             .findFirst()
             .orElse("");
-    Lab.emit(
-        "state",
-        Map.of(
-            "number", reports++,
-            "standby", standby,
-            "relays", relays,
-            "controlRelays", relaysOf(control),
-            "reportsWithoutRelay", reportsWithoutRelay,
-            "echoed", echoed.get()));
+    return Map.of(
+        "standby", standby,
+        "relays", relays,
+        "controlRelays", relaysOf(control),
+        "reportsWithoutRelay", reportsWithoutRelay,
+        "echoed", echoed.get());
   }
 
   private static List<String> relaysOf(Peer peer) {

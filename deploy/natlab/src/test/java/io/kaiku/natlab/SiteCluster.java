@@ -10,10 +10,10 @@ import io.kaiku.streams.Keys;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The processes on a {@link SiteNetwork}: {@code kaiku node} on the host of each node, and a {@link
@@ -22,13 +22,10 @@ import org.jspecify.annotations.Nullable;
  * <p>The keeper group has three members, none of which is a node. It is led from eu, which has only
  * one of them, so every acknowledgement needs another site.
  */
-final class SiteCluster extends LabCluster<String> {
+final class SiteCluster extends FirewalledCluster {
 
   private static final String KEEPER =
       "kaiku.durable { catalogue.enabled = on, keep = [" + Participant.DURABLE_TOPIC + "] }";
-
-  final SiteNetwork network;
-  final SiteNodes nodes;
 
   private final Setup setup;
   private final List<String> keeperSites;
@@ -53,22 +50,25 @@ final class SiteCluster extends LabCluster<String> {
   record Setup(SiteLayout layout, List<String> sites, Nodes nodes, boolean hasLargeHeaps) {}
 
   /** Creates the network and the certificates. All files and logs go to a directory. */
-  SiteCluster(Setup setup, int firstSiteNumber, Path directory)
-      throws IOException, MalformedException {
-    super(directory);
+  SiteCluster(Setup setup, Path directory) throws IOException, MalformedException {
+    super(
+        new SiteNetwork(setup.layout, setup.sites),
+        setup.nodes,
+        optionsOf(setup),
+        directory,
+        Duration.ofMinutes(2));
     this.setup = setup;
-    this.network = new SiteNetwork(setup.layout, setup.sites, firstSiteNumber);
+
     this.keeperSites = List.of("eu", "us", setup.sites.contains("ap") ? "ap" : "us");
-    this.nodes = new SiteNodes(network, setup.nodes, options(), directory);
   }
 
   /** Starts all processes at once, so that services can be up before their border nodes. */
   void start() {
     if (setup.nodes != Nodes.LATER_BORDERS) {
-      network.nodes.forEach(nodes::start);
+      network.nodes.forEach(this::startNode);
     }
     startServices(network.sites);
-    nodes.awaitStarted();
+    awaitNodes();
   }
 
   /** Returns whether all nodes run from the start as border nodes. */
@@ -85,15 +85,22 @@ final class SiteCluster extends LabCluster<String> {
       String namespace = network.servicesIn(site).namespace();
       List<String> command =
           isReleased(site)
-              ? Lab.javaCommand(namespace, options(), releasedClassPath(), Service.class)
-              : Lab.javaCommand(namespace, options(), Service.class);
+              ? Lab.javaCommand(namespace, options, releasedClassPath(), Service.class)
+              : Lab.javaCommand(namespace, options, Service.class);
       List<BusSetup> buses = new ArrayList<>();
-      buses.add(busOf(site, 0, directory.resolve(site + "-service"), settingsOf("service")));
-      buses.add(busOf(site, 1, null, settingsOf("service")));
+      List<Host> seeds =
+          setup.nodes == Nodes.LATER_BORDERS
+              ? List.of(network.servicesIn("eu"))
+              : network.nodesIn(site);
+      buses.add(busOf(site, 0, seeds, site + "-service", "service", manifest()));
+      buses.add(busOf(site, 1, seeds, null, "service", manifest()));
+      String settings =
+          (hasManifest() ? manifest() : "kaiku.durable.catalogue.await-group = on\n") + KEEPER;
       for (int keeper = 0; keeper < keeperSites.size(); keeper++) {
         if (keeperSites.get(keeper).equals(site)) {
-          Path data = directory.resolve("keeper-" + keeper);
-          buses.add(busOf(site, SitePart.SERVICES + keeper, data, settingsOf("keeper") + KEEPER));
+          buses.add(
+              busOf(
+                  site, SitePart.SERVICES + keeper, seeds, "keeper-" + keeper, "keeper", settings));
         }
       }
       launch(site, command, Service.Setup.of(buses));
@@ -141,17 +148,11 @@ final class SiteCluster extends LabCluster<String> {
     return execute("eu", "keeper term").path("term").asLong();
   }
 
-  @Override
-  public void close() {
-    super.close();
-    nodes.close();
-  }
-
   private boolean isReleased(String site) {
     return setup.nodes == Nodes.LATER_BORDERS && site.equals("ap");
   }
 
-  private List<String> options() {
+  private static List<String> optionsOf(Setup setup) {
     List<String> options = new ArrayList<>(Lab.SMALL_JVM);
     if (setup.hasLargeHeaps) {
       options.add("-Xmx512m");
@@ -160,28 +161,15 @@ final class SiteCluster extends LabCluster<String> {
     return options;
   }
 
-  /** Returns a bus that listens at an offset from the port of the nodes. */
-  private BusSetup busOf(String site, int portOffset, @Nullable Path data, String settings) {
-    List<Host> seeds =
-        setup.nodes == Nodes.LATER_BORDERS
-            ? List.of(network.servicesIn("eu"))
-            : network.nodesIn(site);
-    String listen = "/ip4/0.0.0.0/tcp/" + (SiteNetwork.PORT + portOffset);
-    return new BusSetup(
-        site, listen, seeds.stream().map(SiteNodes::seedAt).toList(), data, settings);
-  }
-
-  private String settingsOf(String service) {
+  /** Returns the settings that list the keepers, if there are any. */
+  private String manifest() {
     var settings = new StringBuilder();
-    if (!hasManifest() && service.equals("keeper")) {
-      settings.append("kaiku.durable.catalogue.await-group = on\n");
-    }
     for (int keeper = 0; hasManifest() && keeper < keeperSites.size(); keeper++) {
       Path key = directory.resolve("keeper-" + keeper).resolve("key");
       settings.append("kaiku.durable.topic.keepers." + keeperSites.get(keeper));
       settings.append(" += \"" + Keys.plain(key).loadOrCreate().peerId() + "\"\n");
     }
-    return settings + nodes.trustOf(service);
+    return settings.toString();
   }
 
   /**

@@ -86,7 +86,7 @@ enum SiteFault {
     if (isSilent) {
       network.setSilent(busiest, true);
     }
-    trial.cluster.nodes.processOf(busiest).kill();
+    trial.cluster.processOf(busiest).kill();
     Lab.step("all modes work without " + busiest.name(), trial::awaitTraffic);
     trial.continueFor(2);
     if (isSilent) {
@@ -101,7 +101,7 @@ enum SiteFault {
       Lab.step(
           node.name() + " is restarted",
           () -> {
-            trial.cluster.nodes.processOf(node).close();
+            trial.cluster.processOf(node).close();
             start(trial, node);
           });
     }
@@ -109,8 +109,8 @@ enum SiteFault {
   }
 
   private static void start(SiteTrial trial, Host node) {
-    trial.cluster.nodes.start(node);
-    trial.cluster.nodes.processOf(node).peerId();
+    trial.cluster.startNode(node);
+    trial.cluster.processOf(node).peerId();
     trial.cluster.awaitBorders();
   }
 
@@ -216,8 +216,8 @@ enum SiteFault {
   private static void addBorders(SiteTrial trial) {
     for (String site : trial.network.sites) {
       List<Host> nodes = trial.network.nodesIn(site);
-      nodes.forEach(trial.cluster.nodes::start);
-      nodes.forEach(node -> trial.cluster.nodes.processOf(node).peerId());
+      nodes.forEach(trial.cluster::startNode);
+      nodes.forEach(node -> trial.cluster.processOf(node).peerId());
       Lab.step("all modes work with border nodes in " + site, trial::awaitTraffic);
     }
     Lab.step("the current services use the border nodes", trial.cluster::awaitBorders);

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.natlab.HostLayout.Host;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -21,6 +22,9 @@ final class SiteNetwork {
   /** The lifetime of a recorded stray target. Its rest shows the time of the first packet. */
   private static final int TARGET_SECONDS = 86_400;
 
+  /** The lab's number of the next site. */
+  private static final AtomicInteger NEXT_NUMBER = new AtomicInteger(1);
+
   final SiteLayout layout;
   final List<String> sites;
   final List<Host> nodes = new ArrayList<>();
@@ -28,15 +32,11 @@ final class SiteNetwork {
   private final List<Host> serviceHosts = new ArrayList<>();
   private final int firstNumber;
 
-  /**
-   * Creates the sites.
-   *
-   * @param firstNumber the lab's number of the first site; the others follow it
-   */
-  SiteNetwork(SiteLayout layout, List<String> sites, int firstNumber) {
+  /** Creates new sites. */
+  SiteNetwork(SiteLayout layout, List<String> sites) {
     this.layout = layout;
     this.sites = sites;
-    this.firstNumber = firstNumber;
+    this.firstNumber = NEXT_NUMBER.getAndAdd(sites.size());
     for (String site : sites) {
       Lab.site(numberOf(site), "private");
       Lab.sh("ip -n " + routerOf(site) + " address flush lan");

@@ -51,8 +51,6 @@ final class SitesCase extends FaultCase {
               + " ${DEFAULT-VALUE}).")
   private int rate = 10;
 
-  private int nextSiteNumber = 1;
-
   @Override
   public Integer call() throws IOException {
     requireOption(rate >= 1 && rate <= 10_000, "--rate must be 1 to 10000");
@@ -94,10 +92,6 @@ final class SitesCase extends FaultCase {
 
   /** Returns a layout that creates new sites for each cluster. */
   private Layout<SiteTrial> layoutOf(Setup setup) {
-    return files -> {
-      int firstSiteNumber = nextSiteNumber;
-      nextSiteNumber += setup.sites().size();
-      return new SiteTrial(new SiteCluster(setup, firstSiteNumber, files), rate);
-    };
+    return files -> new SiteTrial(new SiteCluster(setup, files), rate);
   }
 }

@@ -55,13 +55,7 @@ final class ThirdPartyCases {
         }
         String finding =
             Lab.kaiku(
-                    host,
-                    "doctor",
-                    "--json",
-                    "--stun",
-                    "45.0.0.1",
-                    "--lifetime",
-                    shortTimeout ? "4" : "0")
+                    host, "doctor --json --stun 45.0.0.1 --lifetime " + (shortTimeout ? "4" : "0"))
                 .await("a diagnosis", event -> event.path("check").asText().equals("stun"))
                 .path("finding")
                 .asText();

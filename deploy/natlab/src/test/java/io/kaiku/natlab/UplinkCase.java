@@ -50,20 +50,10 @@ final class UplinkCase implements Runnable {
     List<PeerProcess> foreign = new ArrayList<>();
     for (String language : LANGUAGES) {
       int port = 4_001 + foreign.size();
-      foreign.add(
-          PeerProcess.startWrapped(
-              List.of("ip", "netns", "exec", host),
-              "interop/peer",
-              language,
-              "listen",
-              "--listen",
-              "/ip4/10.3.0.2/tcp/" + port,
-              "--topic",
-              UplinkProcess.TOPIC,
-              "--seed",
-              servers.get(0),
-              "--seed",
-              servers.get(1)));
+      String listen = language + " listen --listen /ip4/10.3.0.2/tcp/" + port;
+      String options =
+          " --topic " + UplinkProcess.TOPIC + " --seed " + String.join(" --seed ", servers);
+      foreign.add(PeerProcess.startIn(host, "interop/peer", listen + options));
       arguments.add(address(3, port, foreign.getLast()));
     }
     PeerProcess kaiku =

@@ -3,13 +3,8 @@ package io.kaiku.natlab;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kaiku.examples.Voice;
 import io.kaiku.interop.PeerProcess;
-import io.kaiku.lab.bench.process.FileTrees;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 
@@ -21,47 +16,21 @@ import picocli.CommandLine.Command;
     name = "voice",
     description =
         "Tests a hole punch through a durable topic, and a call of 50 datagrams a second.")
-final class VoiceCase implements Callable<Integer> {
+final class VoiceCase implements Runnable {
   private static final int TRANSMISSIONS = 4;
   private static final String NAT = "port-restricted";
 
   @Override
-  public Integer call() throws IOException {
-    Path directory = Files.createTempDirectory("voice");
-    try {
-      run(directory);
-    } finally {
-      FileTrees.delete(directory);
-    }
-    return 0;
-  }
-
-  private void run(Path directory) {
+  public void run() {
     String keeperHost = Lab.site(1, "public");
     List<String> seeds = new ArrayList<>();
-    seeds.add(
-        seed(
-            1,
-            keeperHost,
-            "--keeper",
-            "--keep",
-            "calls",
-            "--data-dir",
-            directory.resolve("keeper").toString()));
-    seeds.add(seed(2, Lab.site(2, "public")));
-    seeds.add(seed(3, Lab.site(3, "public")));
-    String key = directory.resolve("bob.key").toString();
-    Lab.kaiku(keeperHost, "persona", "create", key, "--json").awaitSuccess();
+    seeds.add(seed(1, keeperHost, " --keeper --keep calls --data-dir /run/keeper"));
+    seeds.add(seed(2, Lab.site(2, "public"), ""));
+    seeds.add(seed(3, Lab.site(3, "public"), ""));
+    String key = "/run/bob.key"; // The lab has a /run of its own.
+    Lab.kaiku(keeperHost, "persona create " + key + " --json").awaitSuccess();
     String card =
-        Lab.kaiku(
-                keeperHost,
-                "persona",
-                "card",
-                "--persona",
-                key,
-                "--durable-channel",
-                "calls",
-                "--json")
+        Lab.kaiku(keeperHost, "persona card --persona " + key + " --durable-channel calls --json")
             .await("the card", PeerProcess.is("card"))
             .path("card")
             .asText();
@@ -71,14 +40,7 @@ final class VoiceCase implements Callable<Integer> {
         "the request and its retransmissions are stored while the callee is offline",
         () -> {
           try (PeerProcess reader =
-              Lab.kaiku(
-                  keeperHost,
-                  "replay",
-                  "calls",
-                  "--follow",
-                  "--json",
-                  "--seed",
-                  seeds.getFirst())) {
+              Lab.kaiku(keeperHost, "replay calls --follow --json --seed " + seeds.getFirst())) {
             var unused =
                 reader.await(
                     "the last transmission",
@@ -97,14 +59,10 @@ final class VoiceCase implements Callable<Integer> {
         "frames were lost on a path without loss");
   }
 
-  private static String seed(int site, String host, String... options) {
-    List<String> arguments =
-        new ArrayList<>(List.of("node", "--json", "--listen", "/ip4/0.0.0.0/udp/4001/quic-v1"));
-    arguments.addAll(List.of(options));
-    return "/ip4/45."
-        + site
-        + ".0.2/udp/4001/quic-v1/p2p/"
-        + Lab.kaiku(host, arguments.toArray(String[]::new)).peerId();
+  private static String seed(int site, String host, String options) {
+    PeerProcess node =
+        Lab.kaiku(host, "node --json --listen /ip4/0.0.0.0/udp/4001/quic-v1" + options);
+    return "/ip4/45." + site + ".0.2/udp/4001/quic-v1/p2p/" + node.peerId();
   }
 
   private static PeerProcess voice(String host, String role, String argument, List<String> seeds) {

@@ -3,7 +3,6 @@ package io.kaiku.compat.probe;
 import static io.kaiku.compat.probe.Probes.await;
 import static io.kaiku.compat.probe.Probes.awaitUntil;
 import static io.kaiku.compat.probe.Probes.print;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kaiku.streams.bus.DurableConsumer;
 import io.kaiku.streams.bus.DurableTopic;
@@ -11,11 +10,8 @@ import io.kaiku.streams.bus.EventBus;
 import io.kaiku.streams.bus.LogStatus;
 import io.kaiku.streams.bus.Meta;
 import io.kaiku.streams.codec.Codec;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -52,15 +48,13 @@ public final class FailingMember {
     this.orders = orders;
   }
 
-  public static void main(String[] args) throws Exception {
-    try (EventBus bus = FleetMember.start(args);
-        var in = new BufferedReader(new InputStreamReader(System.in, UTF_8))) {
+  public static void main(String[] args) {
+    try (EventBus bus = FleetMember.start(args)) {
       var member = new FailingMember(bus.topic("orders", Codec.utf8()).durable());
-      for (String line; (line = in.readLine()) != null; print("done", line)) {
-        String[] words = line.split(" ");
-        member.execute(
-            words[0], Arrays.stream(words).skip(1).mapToInt(Integer::parseInt).toArray());
-      }
+      Probes.executeLines(
+          words ->
+              member.execute(
+                  words.getFirst(), words.stream().skip(1).mapToInt(Integer::parseInt).toArray()));
     }
   }
 

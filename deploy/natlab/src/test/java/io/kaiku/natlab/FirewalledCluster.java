@@ -5,6 +5,7 @@ import io.kaiku.interop.PeerProcess;
 import io.kaiku.kernel.access.Policy;
 import io.kaiku.kernel.bytes.Bytes;
 import io.kaiku.kernel.bytes.MalformedException;
+import io.kaiku.lab.faults.BusSetup;
 import io.kaiku.natlab.HostLayout.Host;
 import io.kaiku.natlab.SiteCluster.Nodes;
 import io.kaiku.trust.CertificateAuthority;
@@ -18,12 +19,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The processes of {@code kaiku node} on a {@link SiteNetwork}, and the certificates and the policy
- * of all peers.
+ * A cluster on a {@link SiteNetwork}, with processes of {@code kaiku node} beside the services. All
+ * peers have a certificate and a policy.
  */
-final class SiteNodes implements AutoCloseable {
+abstract class FirewalledCluster extends LabCluster<String> {
   private static final String POLICY =
       """
       node     may serve kaiku.border
@@ -33,25 +35,28 @@ final class SiteNodes implements AutoCloseable {
       service  may call, serve echo.*
       """;
 
-  private final SiteNetwork network;
+  final SiteNetwork network;
+
+  /** The options of the JVMs. */
+  final List<String> options;
+
   private final Nodes kind;
-  private final List<String> options;
-  private final Path directory;
   private final Map<Host, PeerProcess> nodes = new HashMap<>();
   private int starts;
 
-  /** Issues the certificates, and starts no node yet. The options are those of the JVMs. */
-  SiteNodes(SiteNetwork network, Nodes kind, List<String> options, Path directory)
+  /** Issues the certificates, and starts no process yet. */
+  FirewalledCluster(
+      SiteNetwork network, Nodes kind, List<String> options, Path directory, Duration timeout)
       throws IOException, MalformedException {
+    super(directory, timeout);
     this.network = network;
     this.kind = kind;
     this.options = options;
-    this.directory = directory;
     issueCertificates();
   }
 
   /** Starts a node, with its earlier data directory if it has run before. */
-  void start(Host node) {
+  void startNode(Host node) {
     String site = node.dataCentre();
     List<String> command = Lab.javaCommand(node.namespace(), options, io.kaiku.app.Main.class);
     command.addAll(List.of("node", "--json", "--data-centre", site, "--name", node.name()));
@@ -81,7 +86,7 @@ final class SiteNodes implements AutoCloseable {
   }
 
   /** Waits until all started nodes run. */
-  void awaitStarted() {
+  void awaitNodes() {
     nodes.values().forEach(PeerProcess::peerId);
   }
 
@@ -90,14 +95,32 @@ final class SiteNodes implements AutoCloseable {
     return Objects.requireNonNull(nodes.get(node));
   }
 
-  /** Returns the settings that give a peer the policy and the certificate of a service. */
-  String trustOf(String service) {
-    return pathSetting("kaiku.trust.directory", service)
-        + pathSetting("kaiku.trust.policy-file", "policy.pem");
+  /**
+   * Returns a bus that listens at an offset from the port of the nodes.
+   *
+   * @param data the name of its data directory, or null for a new key at each start
+   * @param service the name in its certificate
+   */
+  BusSetup busOf(
+      String site,
+      int portOffset,
+      List<Host> seeds,
+      @Nullable String data,
+      String service,
+      String settings) {
+    return new BusSetup(
+        site,
+        "/ip4/0.0.0.0/tcp/" + (SiteNetwork.PORT + portOffset),
+        seeds.stream().map(FirewalledCluster::seedAt).toList(),
+        data == null ? null : directory.resolve(data),
+        pathSetting("kaiku.trust.directory", service)
+            + pathSetting("kaiku.trust.policy-file", "policy.pem")
+            + settings);
   }
 
   @Override
   public void close() {
+    super.close();
     nodes.values().forEach(PeerProcess::kill);
   }
 
@@ -105,7 +128,7 @@ final class SiteNodes implements AutoCloseable {
     return setting + " = " + ConfigUtil.quoteString(directory.resolve(name).toString()) + "\n";
   }
 
-  static String seedAt(Host host) {
+  private static String seedAt(Host host) {
     return host.address() + ":" + SiteNetwork.PORT;
   }
 
