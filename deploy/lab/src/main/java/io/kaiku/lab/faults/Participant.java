@@ -298,8 +298,11 @@ public final class Participant implements AutoCloseable {
       record(Kind.REFUSED, traffic, event, 0, 0);
     }
     if (!closing) {
-      lastFailure = cause.toString();
-      LOG.warn("{} {} has failed: {}", traffic.label(), event, cause.toString());
+      String text = cause.toString();
+      if (!text.equals(lastFailure)) { // An outage can fail thousands of events a second.
+        LOG.warn("{} {} has failed: {}", traffic.label(), event, text);
+      }
+      lastFailure = text;
       record(Kind.FAILED, traffic, event, 0, 0);
     }
   }
