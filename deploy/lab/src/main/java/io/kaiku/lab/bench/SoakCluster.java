@@ -162,7 +162,11 @@ final class SoakCluster extends WorkerCluster<SoakCluster.Node> {
     }
     putToWork(nodes());
     if (options.hasSites) {
-      await("the services own all entities", () -> total("buckets") == Long.SIZE);
+      await(
+          "the services share the entities",
+          () ->
+              total("buckets") == Long.SIZE
+                  && all(withRole(WorkerRole.SERVICE), service -> service.get("buckets") > 0));
     }
   }
 
