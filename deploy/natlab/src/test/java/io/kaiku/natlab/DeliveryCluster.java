@@ -58,6 +58,7 @@ final class DeliveryCluster extends LabCluster<Host> {
         host.namespace(),
         options,
         new Service.Setup(Service.Recording.BUFFERED, EVENT_BYTES, List.of(bus)),
+        "omit-keys",
         "watch-network",
         "watch-repairs",
         host.equals(layout.publisher()) ? "await-subscribers 1" : "subscribe");

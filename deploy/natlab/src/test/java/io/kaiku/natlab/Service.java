@@ -162,6 +162,7 @@ public final class Service implements Workload {
                 .start(first().handler(Traffic.BILLING));
       }
       case "consume-sites" -> consumeSites();
+      case "omit-keys" -> first().omitKeys();
       case "size" -> participants.forEach(each -> each.setEventBytes(number.applyAsInt(0)));
       case "ids" ->
           first().setIds(Boolean.parseBoolean(arguments.getFirst()) ? Service::idOf : event -> 0);

@@ -85,6 +85,7 @@ public final class Participant implements AutoCloseable {
   private volatile int eventBytes;
   private volatile ToLongFunction<LabEvent> ids = event -> 0;
   private volatile String lastFailure = "";
+  private volatile boolean hasKeys = true;
   private volatile boolean closing;
 
   // Guarded by this.
@@ -109,6 +110,11 @@ public final class Participant implements AutoCloseable {
   /** Sets the size of later events; see {@link LabEvent#content}. */
   public void setEventBytes(int size) {
     eventBytes = size;
+  }
+
+  /** Neither sends nor expects keys from now on. A topic without numbering carries none. */
+  public void omitKeys() {
+    hasKeys = false;
   }
 
   /** Sets the IDs of later durable events. An event with the ID 0 has none. */
@@ -316,7 +322,8 @@ public final class Participant implements AutoCloseable {
   }
 
   private CompletionStage<?> transmit(Traffic traffic, LabEvent event, long id) {
-    Meta meta = id == 0 ? Meta.key(event.key()) : Meta.key(event.key()).eventId(Long.toString(id));
+    Meta keyed = hasKeys ? Meta.key(event.key()) : Meta.none();
+    Meta meta = id == 0 ? keyed : keyed.eventId(Long.toString(id));
     try {
       return switch (traffic) {
         case NUMBERED, JOB -> topic(traffic).publish(event.content(eventBytes), meta);
@@ -402,8 +409,10 @@ public final class Participant implements AutoCloseable {
     return count -> record(Kind.MISSED, traffic, LabEvent.NONE, count, 0);
   }
 
-  private static LabEvent eventOf(Traffic traffic, Message<Bytes> message) {
+  private LabEvent eventOf(Traffic traffic, Message<Bytes> message) {
     LabEvent event = LabEvent.withContent(message.value());
-    return traffic == Traffic.PLAIN || message.key().equals(event.key()) ? event : LabEvent.NONE;
+    return !hasKeys || traffic == Traffic.PLAIN || message.key().equals(event.key())
+        ? event
+        : LabEvent.NONE;
   }
 }
