@@ -31,7 +31,7 @@ class OwnersSimTest {
 
   @Test
   void twoOwnersNeverWorkAtOnce() {
-    SeedRunner.each(2, seed -> new Run(seed).underFaults());
+    SeedRunner.each(4, seed -> new Run(seed).underFaults());
   }
 
   @Test

@@ -467,7 +467,7 @@ class TrimmingSimTest {
 
   @Test
   void faultsLoseNoNeededEvent() {
-    SeedRunner.each(2, TrimmingSimTest::runWithFaults);
+    SeedRunner.each(4, TrimmingSimTest::runWithFaults);
   }
 
   @Test
