@@ -31,7 +31,10 @@ public final class ConfigValues {
   /** Adds the values of {@code reference.conf}, and resolves the substitutions. */
   public static Config withDefaults(Config settings) {
     Config reference = ConfigFactory.defaultReference(ConfigValues.class.getClassLoader());
-    return settings.withFallback(reference.withOnlyPath(ROOT)).resolve();
+    // Only a substitution can need the other sections, which take long to merge.
+    return settings
+        .withFallback(settings.isResolved() ? reference.withOnlyPath(ROOT) : reference)
+        .resolve();
   }
 
   /**
