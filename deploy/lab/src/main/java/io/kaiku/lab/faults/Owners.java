@@ -8,7 +8,6 @@ import io.kaiku.streams.cluster.Owner;
 import io.kaiku.streams.cluster.Scope;
 import io.kaiku.streams.cluster.Term;
 import io.kaiku.streams.codec.Codec;
-import io.kaiku.streams.rpc.RpcService;
 import io.kaiku.streams.rpc.ServiceRules;
 import java.time.Duration;
 import java.util.List;
@@ -28,7 +27,7 @@ public final class Owners {
   /** The tables that must exist: that of the entities' counts, and that of the timers. */
   public static final List<String> TABLES = List.of("state", "timers");
 
-  public static final String SERVICE = "echo.counter";
+  public static final String SERVICE = Counter.class.getSimpleName();
 
   /** The routes to the entities. A call blocks its sender. */
   public static final List<Participant.Route> ENTITIES =
@@ -48,7 +47,6 @@ public final class Owners {
   private volatile @Nullable Term latestTerm;
 
   /** The interface of an entity. */
-  @RpcService(name = SERVICE)
   public interface Counter {
     /** Counts the call with this identity. An empty one only activates the entity. */
     void add(String call);
