@@ -33,7 +33,7 @@ abstract class FirewalledCluster extends LabCluster<String> {
       service  may publish, subscribe *
       service  may consume * as *
       service  may call, serve echo.*
-      service may call, serve Counter
+      service  may call, serve Counter
       """;
 
   final SiteNetwork network;
