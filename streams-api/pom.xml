@@ -368,17 +368,7 @@
             <include>io/kaiku/streams/datagram/package-info.java</include>
             <include>io/kaiku/streams/observe/*.java</include>
             <include>io/kaiku/streams/overlay/*.java</include>
-            <include>io/kaiku/streams/rpc/AddressBook.java</include>
-            <include>io/kaiku/streams/rpc/CallContext.java</include>
-            <include>io/kaiku/streams/rpc/CallOptions.java</include>
-            <include>io/kaiku/streams/rpc/Replies.java</include>
-            <include>io/kaiku/streams/rpc/Request.java</include>
-            <include>io/kaiku/streams/rpc/RequestTopic.java</include>
-            <include>io/kaiku/streams/rpc/Responder.java</include>
-            <include>io/kaiku/streams/rpc/RpcSystem.java</include>
-            <include>io/kaiku/streams/rpc/ServiceDefinition.java</include>
-            <include>io/kaiku/streams/rpc/ServiceRules.java</include>
-            <include>io/kaiku/streams/rpc/package-info.java</include>
+            <include>io/kaiku/streams/rpc/*.java</include>
             <include>io/kaiku/streams/topic/Buffer.java</include>
             <include>io/kaiku/streams/topic/ConsumerHandle.java</include>
             <include>io/kaiku/streams/topic/Handed.java</include>

@@ -2,9 +2,7 @@
  * Calls between services: request/reply on a named subject, and RPC from a Java interface. Start at
  * {@link io.kaiku.streams.rpc.RpcSystem}.
  *
- * <p><b>Partly API:</b> {@code AddressBook}, {@code CallContext}, {@code CallOptions}, {@code
- * Replies}, {@code Request}, {@code RequestTopic}, {@code Responder}, {@code RpcSystem}, {@code
- * ServiceDefinition}, {@code ServiceRules}. All other types are internal.
+ * <p><b>API.</b> What the manual shows of these types changes only with an upgrade step.
  */
 @NullMarked
 package io.kaiku.streams.rpc;
