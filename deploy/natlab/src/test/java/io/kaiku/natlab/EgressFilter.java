@@ -1,6 +1,5 @@
 package io.kaiku.natlab;
 
-
 /** nftables rules that let a host send only to its proxy, and count and drop every other packet. */
 final class EgressFilter {
   private final String host;

@@ -1,6 +1,5 @@
 package io.kaiku.durable.core.consume;
 
-
 /**
  * Moves the claims of a member towards its {@link MemberShare}. An owner finishes its handler
  * before it gives a bucket up, and commits in the heartbeat that releases the lease.
