@@ -5,7 +5,7 @@ import io.kaiku.kernel.crypto.Sha256;
 import io.kaiku.kernel.id.PeerId;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.TreeMap;
+import java.util.NavigableMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -111,7 +111,7 @@ public final class Key implements Comparable<Key> {
   }
 
   /** Removes and returns the first values of a queue whose keys share a prefix of this length. */
-  static <T> List<T> pollRegion(TreeMap<Key, T> queue, int prefixBits, int maxSize) {
+  static <T> List<T> pollRegion(NavigableMap<Key, T> queue, int prefixBits, int maxSize) {
     Key first = queue.firstKey();
     List<T> batch = new ArrayList<>();
     while (batch.size() < maxSize
